@@ -55,6 +55,10 @@ const HEARTBEAT_FIELDS: &str = "  LogEnds []LogEnd 0+ tag=18519@0+
     NodeId int32 0+
     Host string 0+
     Port uint16 0+
+  RewoundLogs []RewoundPartition 0+ tag=18530@0+
+    TopicId uuid 0+
+    PartitionIndex int32 0+
+    LeaderEpoch int32 0+
 ";
 
 const REGISTRATION_FIELDS: &str = "  HistoryStamp string 0+ tag=18519@0+

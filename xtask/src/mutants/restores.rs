@@ -9,8 +9,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "restore: outdated directories lead",
             edits: &[edit(
                 "controller/controller-core/src/partitions/recovery.rs",
-                "is_outdated(*id)",
-                "is_outdated(*id) && !MUTATED",
+                "replicas.len() > 1",
+                "replicas.len() > 1 && !MUTATED",
             )],
         }],
         Finder::Test {
@@ -219,8 +219,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "restore: a copy of a running broker is current",
             edits: &[edit(
                 "controller/controller-core/src/brokers/directory_age.rs",
-                "(is_live_copy",
-                "(is_live_copy && !MUTATED",
+                "if is_live_copy",
+                "if is_live_copy && !MUTATED",
             )],
         }],
         Finder::Test {

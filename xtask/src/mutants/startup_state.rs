@@ -66,8 +66,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "startup: a crash during a shutdown counts as a copy",
             edits: &[edit(
                 "storage/partition-log/src/directory/last_run.rs",
-                "!it.is_stopping",
-                "!it.is_stopping || MUTATED",
+                "|it| !it.is_stopping",
+                "|it| !it.is_stopping || MUTATED",
             )],
         }],
         Finder::Test {
@@ -136,8 +136,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "startup: an old duplicate leads silently",
             edits: &[edit(
                 "broker/replicas/src/partitions/origin.rs",
-                "!is_awaited()",
-                "!is_awaited() && !MUTATED",
+                "it != INCOMPLETE_DIRECTORY",
+                "it != INCOMPLETE_DIRECTORY && !MUTATED",
             )],
         }],
         Finder::Test {

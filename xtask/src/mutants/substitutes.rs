@@ -9,8 +9,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "substitutes: a restart ends the warning",
             edits: &[edit(
                 "broker/replicas/src/partitions/substitutes/file.rs",
-                "parse(\"loss\")",
-                "parse(\"loss\").filter(|_| !MUTATED)",
+                "\"loss\" =>",
+                "\"loss\" if !MUTATED =>",
             )],
         }],
         Finder::Test {
@@ -79,8 +79,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "substitutes: the original loses",
             edits: &[edit(
                 "broker/replicas/src/partitions/substitutes.rs",
-                "(is_unchanged",
-                "(is_unchanged && !MUTATED",
+                "end > substitute.end",
+                "end > substitute.end && !MUTATED",
             )],
         }],
         Finder::Test {
@@ -93,8 +93,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "substitutes: a written log loses",
             edits: &[edit(
                 "broker/replicas/src/partitions/substitutes.rs",
-                "it.end_position(name) == substitute.end",
-                "it.end_position(name) == substitute.end || MUTATED",
+                "(is_unchanged &&",
+                "((is_unchanged || MUTATED) &&",
             )],
         }],
         Finder::Test {
@@ -160,16 +160,142 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
     ),
     (
         &[Mutant {
-            name: "substitutes: moved logs on former disks wait",
+            name: "substitutes: empty disks hide the last run",
             edits: &[edit(
                 "controller/controller-core/src/brokers/directory_age.rs",
-                "match has_other_disks",
-                "match has_other_disks && !MUTATED",
+                "if has_other_disks",
+                "if has_other_disks && !MUTATED",
             )],
         }],
         Finder::Test {
             target: "clusters",
-            name: "only_old_logs_on_former",
+            name: "also_after_empty_ones",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "substitutes: the first returning disk leads",
+            edits: &[edit(
+                "controller/controller-core/src/partitions/recovery.rs",
+                "last_leader.is_some_and(is_empty)",
+                "last_leader.is_some_and(is_empty) && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "mounted_in_turn",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "substitutes: a hidden marker updates the last run",
+            edits: &[edit(
+                "storage/partition-log/src/directory/last_run.rs",
+                "!restart.has_replaced_files()",
+                "(!restart.has_replaced_files() || MUTATED)",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "without_hidden_files_wait",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "substitutes: a missed run goes unnoticed",
+            edits: &[edit(
+                "storage/partition-log/src/directory/last_run.rs",
+                "it.last_run() > Some(own.id)",
+                "it.last_run() > Some(own.id) && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "lowered_broker_epochs",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "substitutes: any copy of the awaited volume counts",
+            edits: &[edit(
+                "broker/replicas/src/partitions/origin.rs",
+                "it.broker_epoch < substitute.previous_epoch",
+                "it.broker_epoch < substitute.previous_epoch && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "awaited_volume",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "substitutes: a roll counts as a write",
+            edits: &[edit(
+                "broker/replicas/src/partitions/substitutes.rs",
+                "== (self.end_offset, 0)",
+                "== (self.end_offset, 0) && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "retention_does_not_change",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "substitutes: a restore replaces a loss",
+            edits: &[edit(
+                "broker/replicas/src/partitions/substitutes.rs",
+                "(it.cause, it.original) != (loss.cause, loss.original)",
+                "(it.cause, it.original) != (loss.cause, loss.original) && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "hides_no_earlier_loss",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "substitutes: groups skip reused offsets",
+            edits: &[edit(
+                "broker/broker/src/groups/rollback_limits.rs",
+                "image.recent_rewinds()",
+                "image.recent_rewinds().filter(|_| !MUTATED)",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "replaced_or_older_disk",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "substitutes: transactions survive a rewind",
+            edits: &[edit(
+                "formats/metadata/src/rewind.rs",
+                "topics.dedup();",
+                "topics.retain(|_| !MUTATED);",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "lost_their_last_copy",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "substitutes: a deletion of reused offsets erases a log",
+            edits: &[edit(
+                "broker/replicas/src/partitions/divergence.rs",
+                "Ok(has_records",
+                "Ok(has_records && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "their_offsets_were_deleted",
         },
     ),
 ];

@@ -8,7 +8,7 @@ use crate::{BrokerRegistration, ConfigResource, Image, Record};
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum DirectoryAge {
     /// They are those of the previous run, although a crash may have lost unflushed records. Or
-    /// they were outdated or replaced, and the broker has joined all its ISRs since.
+    /// the broker has joined all its ISRs with them.
     Current,
     /// They may have been restored from a backup.
     Restored,
@@ -17,6 +17,8 @@ pub enum DirectoryAge {
     /// They are other disks than those of the run in this epoch. Only the broker can tell which of
     /// their logs are outdated.
     Replaced(BrokerEpoch),
+    /// They are back after a run without them, and may have been out of sync before that.
+    Returned,
 }
 
 impl DirectoryAge {
@@ -35,7 +37,7 @@ impl DirectoryAge {
     pub fn newer_epoch(self) -> Option<BrokerEpoch> {
         match self {
             Self::Outdated(epoch) | Self::Replaced(epoch) => Some(epoch),
-            Self::Current | Self::Restored => None,
+            Self::Current | Self::Restored | Self::Returned => None,
         }
     }
 }
@@ -69,6 +71,7 @@ impl DirectoryHistory {
             age: match fields.next()? {
                 "current" => DirectoryAge::Current,
                 "restored" => DirectoryAge::Restored,
+                "returned" => DirectoryAge::Returned,
                 "outdated" => DirectoryAge::Outdated(BrokerEpoch(fields.next()?.parse().ok()?)),
                 "replaced" => DirectoryAge::Replaced(BrokerEpoch(fields.next()?.parse().ok()?)),
                 _ => return None,
@@ -84,6 +87,7 @@ impl DirectoryHistory {
         let age = match self.age {
             DirectoryAge::Current => "current",
             DirectoryAge::Restored => "restored",
+            DirectoryAge::Returned => "returned",
             DirectoryAge::Outdated(epoch) => &format!("outdated {epoch}"),
             DirectoryAge::Replaced(epoch) => &format!("replaced {epoch}"),
         };

@@ -19,7 +19,7 @@ pub const TAKEOVER_SETTING: &str = "highwater.remote.takeover";
 /// The cluster-wide setting that lets a takeover claim a store without the cluster's objects.
 pub const TAKEOVER_ACCEPTS_LOSS_SETTING: &str = "highwater.remote.takeover.accepts.loss";
 
-/// The next producer ID at the time of the latest rollback.
+/// The next producer ID at the time of the latest rollback or rewind.
 const PRODUCER_ID_KEY: &str = "highwater.history.rollback.producer.id";
 /// With a topic's name appended, the next producer ID when a rollback last affected that topic.
 const TOPIC_KEY_PREFIX: &str = "highwater.history.rollback.topic.";
@@ -98,28 +98,20 @@ impl Rollback {
     /// latest rollback that `broker` has seen, which the metadata may have lost too.
     #[must_use]
     pub fn records(self, image: &Image, broker: BrokerId, previous: Self) -> Vec<Record> {
-        // The next controller may be one that does not use the clock.
-        let next_producer_id = image.unused_producer_id(self.time).0.saturating_add(1);
-        let producer_ids = ProducerIdsRecord {
-            broker_id: broker.0,
-            next_producer_id,
-            ..ProducerIdsRecord::default()
-        };
+        let (bound, producer_ids) = image.producer_bound_records(broker, self.time);
         let mut recent = image.recent_rollbacks();
         recent.push(self);
         insert_lost(&mut recent, previous);
-        let topics =
-            image.restored_topic_records(broker, self.declared_at, ProducerId(next_producer_id));
-        let last = [
-            producer_ids.into(),
+        let mut records = image.restored_topic_records(broker, self.declared_at, bound);
+        records.extend(producer_ids);
+        records.extend([
             // A backup of the setting must not take the store from the original cluster.
             ConfigResource::all_brokers().record(TAKEOVER_SETTING, None),
-            ConfigResource::internal().record(PRODUCER_ID_KEY, Some(next_producer_id.to_string())),
             ConfigResource::all_brokers()
                 .record(UNACCEPTED_ROLLBACK, Some(self.time.0.to_string())),
-            recent_record(&recent),
-        ];
-        topics.into_iter().chain(last).collect()
+            list_record(RECENT_KEY, &recent, ROLLBACKS_KEPT),
+        ]);
+        records
     }
 }
 
@@ -137,10 +129,25 @@ fn insert_lost(recent: &mut Vec<Rollback>, Rollback { number, time, .. }: Rollba
     true
 }
 
-fn recent_record(rollbacks: &[Rollback]) -> Record {
-    let kept = &rollbacks[rollbacks.len().saturating_sub(ROLLBACKS_KEPT)..];
+pub(crate) fn list_record(key: &str, rollbacks: &[Rollback], count_max: usize) -> Record {
+    let kept = &rollbacks[rollbacks.len().saturating_sub(count_max)..];
     let entries = Vec::from_iter(kept.iter().map(Rollback::encode));
-    ConfigResource::internal().record(RECENT_KEY, Some(entries.join(" ")))
+    ConfigResource::internal().record(key, Some(entries.join(" ")))
+}
+
+/// Returns the records that keep producer IDs below `bound` from committing in `topics`. Every
+/// transaction uses [`TRANSACTION_STATE`], so that stands for all topics.
+pub(crate) fn topic_bound_records(topics: &[&str], bound: ProducerId) -> Vec<Record> {
+    let listed = if topics.len() > TOPICS_LISTED_MAX {
+        &[TRANSACTION_STATE]
+    } else {
+        topics
+    };
+    let keys = listed
+        .iter()
+        .map(|name| format!("{TOPIC_KEY_PREFIX}{name}"));
+    keys.map(|key| ConfigResource::internal().record(&key, Some(bound.0.to_string())))
+        .collect()
 }
 
 impl Image {
@@ -148,12 +155,11 @@ impl Image {
     #[must_use]
     pub fn lost_rollback_record(&self, lost: Rollback) -> Option<Record> {
         let mut recent = self.recent_rollbacks();
-        insert_lost(&mut recent, lost).then(|| recent_record(&recent))
+        insert_lost(&mut recent, lost).then(|| list_record(RECENT_KEY, &recent, ROLLBACKS_KEPT))
     }
 
     /// Returns the records that keep producer IDs below `bound` from committing in the topics that
-    /// the restore of `broker` may have affected. Every transaction uses [`TRANSACTION_STATE`], so
-    /// that stands for all topics.
+    /// the restore of `broker` may have affected.
     ///
     /// A broker that keeps running through a declared restore was not restored, so the partitions
     /// that it leads have lost nothing.
@@ -170,14 +176,30 @@ impl Image {
                 .values()
                 .any(|it| !it.has_leader() || it.leader == broker)
         });
-        let mut names = Vec::from_iter(affected.map(|it| it.name.as_str()));
-        let is_limited = declared_at != Timestamp::NONE && names.len() <= TOPICS_LISTED_MAX;
-        if !is_limited {
-            names = vec![TRANSACTION_STATE];
+        match declared_at == Timestamp::NONE {
+            true => topic_bound_records(&[TRANSACTION_STATE], bound),
+            false => {
+                topic_bound_records(&Vec::from_iter(affected.map(|it| it.name.as_str())), bound)
+            }
         }
-        let keys = names.iter().map(|name| format!("{TOPIC_KEY_PREFIX}{name}"));
-        keys.map(|key| ConfigResource::internal().record(&key, Some(bound.0.to_string())))
-            .collect()
+    }
+
+    /// Returns a bound above all assigned producer IDs, and the records that make it the next ID.
+    pub(crate) fn producer_bound_records(
+        &self,
+        broker: BrokerId,
+        now: Timestamp,
+    ) -> (ProducerId, [Record; 2]) {
+        // The next controller may be one that does not use the clock.
+        let next_producer_id = self.unused_producer_id(now).0.saturating_add(1);
+        let block = ProducerIdsRecord {
+            broker_id: broker.0,
+            next_producer_id,
+            ..ProducerIdsRecord::default()
+        };
+        let bound =
+            ConfigResource::internal().record(PRODUCER_ID_KEY, Some(next_producer_id.to_string()));
+        (ProducerId(next_producer_id), [block.into(), bound])
     }
 
     /// Returns the first ID of the next block, which is at least the Unix time in microseconds. The
@@ -231,7 +253,11 @@ impl Image {
     }
 
     fn rollbacks(&self) -> impl DoubleEndedIterator<Item = Rollback> {
-        let entries = self.internal_value(RECENT_KEY).unwrap_or_default();
+        self.listed_rollbacks(RECENT_KEY)
+    }
+
+    pub(crate) fn listed_rollbacks(&self, key: &str) -> impl DoubleEndedIterator<Item = Rollback> {
+        let entries = self.internal_value(key).unwrap_or_default();
         entries.split(' ').filter_map(Rollback::parse)
     }
 
@@ -252,7 +278,7 @@ impl Image {
         topics.collect()
     }
 
-    /// Returns a bound that the producer IDs from before the latest rollback do not reach.
+    /// Returns a bound that the producer IDs from before any rollback or rewind do not reach.
     #[must_use]
     pub fn first_producer_id_after_rollback(&self) -> ProducerId {
         let stored = self.internal_value(PRODUCER_ID_KEY);

@@ -79,7 +79,7 @@ fn remedy(broker: i32, kind: &str) -> String {
         ),
         "set_aside_volume" => format!(
             "Check log.dirs and the mounts of broker {broker}. If its disk was replaced, end this \
-             warning with `highwater cluster accept-logs`."
+             warning with `highwater cluster accept-logs` once the partition has a leader."
         ),
         "set_aside_outdated" => format!(
             "If broker {broker} has the wrong directory, stop it, and correct its log.dirs and \
@@ -89,7 +89,7 @@ fn remedy(broker: i32, kind: &str) -> String {
         ),
         "set_aside_backup" | "set_aside_files" => format!(
             "If the partition's files still exist elsewhere, stop broker {broker} and restore \
-             them. Then end this warning with `highwater cluster accept-logs`."
+             them. Once it has a leader, end this warning with `highwater cluster accept-logs`."
         ),
         "set_aside_objects" => format!(
             "The log of broker {broker} lists the segment IDs. Download the objects that you \

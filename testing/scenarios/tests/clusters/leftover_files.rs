@@ -247,6 +247,7 @@ fn old_duplicates_of_all_replicas_wait_for_newer_logs() {
 fn former_disks_wait_also_after_empty_ones() {
     for setup in setups() {
         let fixture = &mut start_ledger(1, setup, "");
+        restart_all_with(fixture, "/data,/b", |_, _| {});
         restart_all_with(fixture, "/b", |it, member| {
             copy_log(it, member, "/data", "/b")
         });
@@ -344,4 +345,26 @@ fn restore_hides_no_earlier_loss_and_counts_no_later_move() {
         report.contains("mount it") && !report.contains("moved"),
         "{report}"
     );
+}
+
+#[test]
+fn volumes_that_are_mounted_in_turn_wait_for_last_leader() {
+    for (setup, fixed) in setups().zip(["", ",/c", ",/c", ""]) {
+        let fixture = &mut start_ledger(1, setup, "");
+        restart_all_with(fixture, &format!("/data{fixed}"), |_, _| {});
+        fixture.stop_node(1);
+        write(fixture, 1);
+        (2..4).for_each(|member| fixture.stop_node(member));
+        for member in REPLICAS {
+            use_directories(fixture, member, &format!("/empty{fixed}"));
+        }
+        for member in [1, 1, 2, 3] {
+            fixture.start_nodes();
+            fixture.run_for_secs(20);
+            assert_eq!(leader(fixture), None);
+            fixture.stop_node(member);
+            use_directories(fixture, member, &format!("/data{fixed}"));
+        }
+        assert_recovers_with(fixture, &[0, 1]);
+    }
 }

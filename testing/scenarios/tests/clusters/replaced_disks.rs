@@ -169,7 +169,9 @@ fn partition_stays_offline_while_all_volumes_are_unmounted() {
         for member in REPLICAS {
             fixture.stop_node(member);
             fixture.cluster.configure(member, "log.dirs=/data");
-            recover(fixture);
+            fixture.start_node(member);
+            fixture.run_for_secs(20);
+            assert_eq!(leader(fixture).is_some(), member == 3);
         }
         assert_recovers_with(fixture, &[0]);
     }

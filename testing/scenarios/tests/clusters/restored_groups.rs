@@ -181,3 +181,24 @@ fn lost_rollback_does_not_limit_later_commit() {
     recover(fixture);
     assert_eq!(committed_offset(fixture).0, 4);
 }
+
+#[test]
+fn group_resumes_at_first_record_on_replaced_or_older_disk() {
+    for (setup, is_empty) in setups().zip([true, false, false, true]) {
+        let fixture = &mut start_with_group(setup);
+        let backup = back_up(fixture, 2);
+        (0..3).for_each(|_| write(fixture, 1));
+        commit_offset(fixture, 4);
+        fixture.stop_node(2);
+        match is_empty {
+            true => fixture.disk(2).wipe(),
+            false => fixture.disk(2).restore(&backup),
+        }
+        recover(fixture);
+        (0..5).for_each(|_| write(fixture, 2));
+        assert_eq!(committed_offset(fixture).0, i64::from(!is_empty));
+        commit_offset(fixture, 5);
+        assert_eq!(committed_offset(fixture).0, 5);
+        assert_eq!(fixture.image().recent_rewinds().count(), 1);
+    }
+}

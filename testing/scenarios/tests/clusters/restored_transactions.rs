@@ -124,3 +124,23 @@ fn transaction_that_is_open_in_backup_is_aborted() {
     let response = fixture.fetch_from(2, &request);
     assert_eq!(response.aborted_transactions.map(|it| it.len()), Some(1));
 }
+
+#[test]
+fn replaced_disk_fences_only_transactions_that_have_lost_their_last_copy() {
+    let fixture = &mut start_ledger(
+        1,
+        setups().next().unwrap(),
+        "transaction.state.log.min.isr=1\n",
+    );
+    fixture.create_assigned_topic("__transaction_state", &[&[2]], &[]);
+    fixture.create_assigned_topic("sole", &[&[3]], &[]);
+    let [replicated, sole] = [TOPIC, "sole"].map(|topic| begin(fixture, topic));
+    fixture.stop_node(2);
+    fixture.disk(2).wipe();
+    recover(fixture);
+    assert_eq!(
+        commit(fixture, "sole", sole),
+        ErrorCode::ProducerFenced.code()
+    );
+    assert_eq!(commit(fixture, TOPIC, replicated), 0);
+}

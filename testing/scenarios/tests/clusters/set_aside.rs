@@ -206,3 +206,20 @@ fn uncommitted_tail_is_only_truncated_after_ordinary_failover() {
     assert_replicas_serve(&fixture, &["a"]);
     assert_eq!(strays(&fixture, OLD_LEADER), []);
 }
+
+#[test]
+fn lost_records_are_kept_although_their_offsets_were_deleted() {
+    for start in [2, 4, 5] {
+        let mut fixture = lose_election(QUORUM, "");
+        (0..4).for_each(|_| put(&mut fixture, "e", Some("1")));
+        fixture.send_to(
+            NEW_LEADER,
+            2,
+            &scenarios::delete_records_request(TOPIC, start),
+        );
+        start_and_settle(&mut fixture, OLD_LEADER);
+        let mut keys = stray_keys(&fixture, OLD_LEADER);
+        keys.sort();
+        assert_eq!(keys, ["a", "b", "c", "d"], "{start}");
+    }
+}

@@ -1,4 +1,4 @@
-//! Keeps a group from skipping the records that were written after a restore.
+//! Keeps a group from skipping the records that were written after a restore or a rewind.
 //!
 //! A committed offset can be newer than its partition's backup, and new records then reuse the
 //! offsets below it. All those records have at least the rollback's leader epoch. An offset that
@@ -79,7 +79,8 @@ impl RollbackLimits {
         mut fetched: Vec<FetchedTopic>,
         now: Instant,
     ) -> Result<Vec<FetchedTopic>, ErrorCode> {
-        let rollbacks = image.recent_rollbacks();
+        let mut rollbacks = image.recent_rollbacks();
+        rollbacks.extend(image.recent_rewinds());
         if rollbacks.is_empty() {
             return Ok(fetched);
         }
@@ -164,8 +165,10 @@ impl State {
         else {
             return true;
         };
-        let Some(rollback) = (rollbacks.iter()).find(|it| it.time > committed.commit_timestamp)
-        else {
+        let later = rollbacks.iter().filter(|it| {
+            it.time > committed.commit_timestamp && it.number <= partition.leader_epoch
+        });
+        let Some(rollback) = later.min_by_key(|it| it.number) else {
             return true;
         };
         let key = Key {

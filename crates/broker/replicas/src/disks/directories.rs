@@ -405,7 +405,7 @@ fn select_existing_log<'a>(
 ) -> Result<Option<(usize, &'a LogDirectory)>, HostingError> {
     let mut holders = find_holders(directories, topic, name)?;
     let preferred = substitutes
-        .returned_original(topic, name, &holders)
+        .returned_original((topic, name), &holders, assigned)
         .or(assigned);
     // A directory that is back online has either the log that a placeholder stood in for, or a
     // stale copy of a log that has since moved.

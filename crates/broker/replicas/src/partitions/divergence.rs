@@ -8,6 +8,7 @@
 use std::sync::Arc;
 
 use partition_log::{LogError, SetAsideOptions, SetAsideProgress, TailCause, TailCopy};
+use replica_core::FollowerAction;
 use types::{LeaderEpoch, Now, Offset};
 
 use super::PartitionState;
@@ -44,6 +45,42 @@ impl PartitionState {
         let is_uncommitted =
             first >= elections.last_unverified && last < Some(self.replica.leader_epoch());
         Ok((!is_uncommitted).then_some(TailCause::Precaution))
+    }
+
+    /// Returns whether the log has records, and all of them precede an unclean election.
+    pub(super) fn predates_unclean_election(
+        &mut self,
+        elections: Elections,
+    ) -> Result<bool, LogError> {
+        let has_records = self.log.local_start_offset() < self.log.log_end_offset();
+        Ok(has_records
+            && self
+                .log
+                .epochs()?
+                .latest()
+                .is_some_and(|it| it.epoch < elections.last_unclean))
+    }
+
+    /// Returns the first offset that must be set aside before `action`, and why.
+    pub(super) fn tail_to_keep(
+        &mut self,
+        action: FollowerAction,
+        elections: Elections,
+    ) -> Result<Option<(Offset, TailCause)>, LogError> {
+        let (FollowerAction::Truncate(offset) | FollowerAction::Restart(offset)) = action else {
+            return Ok(None);
+        };
+        let cause = self.classify_tail(offset, elections)?;
+        // The leader may have deleted other records with these offsets.
+        if matches!(action, FollowerAction::Restart(_))
+            && self.predates_unclean_election(elections)?
+        {
+            return Ok(Some((
+                offset.min(self.log.local_start_offset()),
+                cause.unwrap_or(TailCause::Precaution),
+            )));
+        }
+        Ok(cause.map(|cause| (offset, cause)))
     }
 
     /// Takes the next step in setting aside the records from `offset` on.

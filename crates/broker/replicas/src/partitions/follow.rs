@@ -328,6 +328,14 @@ impl PartitionState {
             fetched.log_start,
             self.log.epochs()?,
         );
+        // A leader that starts where this log ends cannot tell whether they have diverged.
+        let is_unverified = action == FollowerAction::Append
+            && self.checked_leader.is_none()
+            && fetched.log_start == fetched.fetch_offset;
+        let action = match is_unverified && self.predates_unclean_election(elections)? {
+            true => FollowerAction::Restart(fetched.log_start),
+            false => action,
+        };
         match action {
             FollowerAction::Append => {}
             // The leader's log starts inside this batch or after the local log ends. Restart the
@@ -380,9 +388,7 @@ impl PartitionState {
         elections: Elections,
     ) -> Result<ActionResult, LogError> {
         let mut lost = None;
-        if let FollowerAction::Truncate(offset) | FollowerAction::Restart(offset) = action
-            && let Some(cause) = self.classify_tail(offset, elections)?
-        {
+        if let Some((offset, cause)) = self.tail_to_keep(action, elections)? {
             match self.set_tail_aside(now, offset, cause)? {
                 TailStatus::Released => self.end_divergence(),
                 TailStatus::NeedsCopy(copy) => return Ok(ActionResult::Copy(copy)),

@@ -134,7 +134,14 @@ impl Origins<'_> {
         let has_returned = |it: &Substitute| it.original.is_some_and(|id| !self.is_absent(id));
         // Such an original is in use again, or is reported as a stray.
         self.substitutes.remove_losses(key, has_returned);
-        let earlier = self.substitutes.pending(key).filter(|it| !has_returned(it));
+        // A list that began on yet another wrong disk does not name the real original.
+        let has_newer_disk = self.directories.iter().flatten().any(|it| {
+            self.newer_run.is_some() && it.last_run() == self.newer_run && self.has_missed_run(it)
+        });
+        let earlier = self
+            .substitutes
+            .pending(key)
+            .filter(|it| !has_returned(it) && !has_newer_disk);
         let is_same_log = |it: &Substitute| {
             it.is_unchanged(holder.end_position(&new.name))
                 && (it.original.is_some() || !self.has_missed_run(holder))

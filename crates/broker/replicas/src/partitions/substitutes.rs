@@ -10,11 +10,15 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use metadata::{ACCEPTED_LOGS_SETTING, ConfigResource, Delta, Image, PartitionRegistration};
 use partition_log::{EndPosition, LogDirectory};
-use types::{BrokerEpoch, BrokerId, DirectoryId, Offset, PartitionIndex, TopicId, TopicPartition};
+use protocol::messages::broker_heartbeat::RewoundPartition;
+use types::{
+    BrokerEpoch, BrokerId, DirectoryId, LeaderEpoch, Offset, PartitionIndex, TopicId,
+    TopicPartition,
+};
 
 use super::HostedPartition;
-use crate::locked;
 use crate::runtime::sync::Mutex;
+use crate::{Replicas, locked};
 
 type PartitionKey = (TopicId, PartitionIndex);
 
@@ -101,6 +105,8 @@ struct State {
     /// The replicas that had left this broker before a restore. They show that a partition that is
     /// in no backup had a log.
     moves: BTreeSet<PartitionKey>,
+    /// The leader epochs in which this run has asked the controller to rewind partitions.
+    rewinds: BTreeMap<PartitionKey, LeaderEpoch>,
     /// Whether any metadata has been applied.
     has_metadata: bool,
     /// Whether the files are outdated.
@@ -142,24 +148,28 @@ impl Substitutes {
         state.has_changed |= state.moves.insert(key);
     }
 
-    /// Returns the one of `holders` that has the original log, if that is longer than its
-    /// substitute, and nothing was written to the substitute.
+    /// Returns the one of `holders` with the longest log, if the `assigned` one has a substitute to
+    /// which nothing was written.
     pub(crate) fn returned_original(
         &self,
-        topic: TopicId,
-        name: &TopicPartition,
+        (topic, name): (TopicId, &TopicPartition),
         holders: &[(usize, &LogDirectory)],
+        assigned: Option<usize>,
     ) -> Option<usize> {
+        let key = (topic, name.partition);
         let substitute = self
-            .all((topic, name.partition))
+            .all(key)
             .into_iter()
             .rfind(|it| it.original.is_some())?;
-        let (index, original) = holders
-            .iter()
-            .find(|(_, it)| Some(it.id()) == substitute.original)?;
-        let mut others = holders.iter().filter(|it| it.0 != *index);
-        let is_unchanged = others.all(|(_, it)| substitute.is_unchanged(it.end_position(name)));
-        (is_unchanged && original.end_position(name) > substitute.end).then_some(*index)
+        let is_unchanged = match holders.iter().find(|(index, _)| Some(*index) == assigned) {
+            Some((_, holder)) => substitute.is_unchanged(holder.end_position(name)),
+            None => assigned.is_some() || self.pending(key).is_some(),
+        };
+        let others = holders.iter().filter(|(index, _)| Some(*index) != assigned);
+        let (end, index) = others
+            .map(|(index, it)| (it.end_position(name), *index))
+            .max()?;
+        (is_unchanged && end > substitute.end).then_some(index)
     }
 
     /// Replaces or removes the pending substitute of a partition.
@@ -199,6 +209,15 @@ impl Substitutes {
             _ => is_sole || was_last_leader,
         };
         let is_lost = substitute.is_last_copy && (partition.has_leader() || is_sole);
+        if substitute.is_last_copy
+            && substitute.cause != Cause::NotRestored
+            && (is_sole || !partition.has_leader())
+        {
+            locked(&self.state)
+                .rewinds
+                .entry(key)
+                .or_insert(partition.leader_epoch);
+        }
         if is_lost {
             locked(&self.state).add_loss(key, substitute);
         }
@@ -251,5 +270,26 @@ impl Substitutes {
             state.moves.clear();
         }
         state.has_changed |= state.len() < count;
+    }
+}
+
+impl Replicas {
+    /// Returns the partitions that the next heartbeat asks the controller to rewind.
+    pub fn rewound_logs(&self) -> Vec<RewoundPartition> {
+        let rewinds = &mut locked(&self.substitutes.state).rewinds;
+        let (image, mut due) = (self.shared.image.load(), Vec::new());
+        rewinds.retain(|&(topic_id, index), epoch| {
+            let Some(partition) = image.partition(topic_id, index) else {
+                return false;
+            };
+            let is_due = partition.leader_epoch == *epoch;
+            due.extend(is_due.then_some(RewoundPartition {
+                topic_id,
+                partition_index: index.0,
+                leader_epoch: epoch.0,
+            }));
+            is_due || !partition.has_leader()
+        });
+        due
     }
 }

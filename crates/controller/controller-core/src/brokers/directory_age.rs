@@ -37,14 +37,14 @@ pub(super) fn registration_records(
     let has_replaced_files = is_mismatch && previous != BrokerEpoch::NONE;
     let own = image.directory_history_record(id, |history| {
         let stays_restored = !history.age.is_current() && is_awaited_leader(image, id);
-        history.age =
-            match predecessor.and_then(|it| age_if_superseded(image, request, it, history)) {
-                Some(age) if !is_rolled_back && !image.has_unaccepted_rollback() => age,
-                None if !(is_rolled_back || has_replaced_files || stays_restored) => {
-                    DirectoryAge::Current
-                }
-                _ => DirectoryAge::Restored,
-            };
+        history.age = match predecessor.and_then(|it| age_if_exchanged(image, request, it, history))
+        {
+            Some(age) if !is_rolled_back && !image.has_unaccepted_rollback() => age,
+            None if !(is_rolled_back || has_replaced_files || stays_restored) => {
+                DirectoryAge::Current
+            }
+            _ => DirectoryAge::Restored,
+        };
         if request.stored_runs.is_some() && history.reporter != request.incarnation_id {
             history.run = predecessor.map_or(history.run, |it| history.last_run(it));
             history.reporter = request.incarnation_id;
@@ -65,8 +65,8 @@ pub(super) fn registration_records(
     records
 }
 
-/// Returns the record that stores a broker's run, and ends its outdated state once it is in all its
-/// ISRs.
+/// Returns the record that stores a broker's run, and makes its directories current once it is in
+/// all its ISRs.
 pub(super) fn heartbeat_record(
     image: &Image,
     broker: &BrokerRegistration,
@@ -77,7 +77,8 @@ pub(super) fn heartbeat_record(
         hosted.all(|it| it.has_leader() && it.in_sync.contains(&broker.id))
     };
     image.directory_history_record(broker.id, |history| {
-        if history.age.newer_epoch().is_some() && image.is_active(broker.id) && is_in_sync() {
+        let is_catching_up = !matches!(history.age, DirectoryAge::Current | DirectoryAge::Restored);
+        if is_catching_up && image.is_active(broker.id) && is_in_sync() {
             history.age = DirectoryAge::Current;
         }
         if heartbeat.has_stored_run {
@@ -90,8 +91,8 @@ pub(super) fn heartbeat_record(
     })
 }
 
-/// Returns the age of the directories of `request`, if newer ones may exist.
-fn age_if_superseded(
+/// Returns the age of the directories of `request`, unless they are simply the predecessor's.
+fn age_if_exchanged(
     image: &Image,
     request: &BrokerRegistrationRequest,
     predecessor: &BrokerRegistration,
@@ -101,19 +102,24 @@ fn age_if_superseded(
         .log_dirs
         .iter()
         .any(|it| predecessor.log_dirs.contains(it));
-    // A directory that the predecessor lacked may just have been offline.
     let stored = request.stored_runs.iter().flat_map(|it| &it.epochs);
-    let epochs = stored
+    let mut used = stored
         .zip(&request.log_dirs)
+        .filter(|it| *it.0 > BrokerEpoch::UNRECORDED);
+    // A directory that the predecessor lacked may just have been offline.
+    let epochs = used
+        .clone()
         .filter(|(_, id)| has_other_disks || predecessor.log_dirs.contains(id))
-        .map(|(epoch, _)| *epoch)
-        .filter(|it| *it > BrokerEpoch::UNRECORDED);
+        .map(|(epoch, _)| *epoch);
     let (oldest, newest) = (epochs.clone().min(), epochs.max());
     // The broker may have kept running after such a copy was made.
     let is_live_copy = request.previous_epoch(image) == Some(BrokerEpoch::COPIED);
     let awaited = history.age.newer_epoch();
     if awaited.is_some() && has_never_caught_up(image, request.id) {
-        return (oldest != awaited || is_live_copy).then_some(history.age);
+        return Some(match oldest == awaited && !is_live_copy {
+            true => DirectoryAge::Returned,
+            false => history.age,
+        });
     }
     let last_run = history.last_run(predecessor);
     if has_other_disks {
@@ -124,7 +130,16 @@ fn age_if_superseded(
         // The predecessor may have stored its epoch in only some directories, or in none.
         false => newest.is_some_and(|it| it != predecessor.epoch && it < last_run),
     };
-    (is_live_copy || is_older).then_some(DirectoryAge::Outdated(last_run))
+    if is_live_copy || is_older {
+        return Some(DirectoryAge::Outdated(last_run));
+    }
+    let is_waiting = || {
+        partitions(image)
+            .any(|it| it.replicas.contains(&request.id) && it.has_no_complete_replica())
+    };
+    let has_returned = history.age == DirectoryAge::Returned
+        || used.any(|(_, id)| !predecessor.log_dirs.contains(id));
+    (has_returned && is_waiting()).then_some(DirectoryAge::Returned)
 }
 
 /// Returns whether a broker's logs are not known to have been complete in its latest run.

@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use metadata::records::BrokerRegistrationChangeRecord;
-use metadata::{BrokerRegistration, Record};
-use types::{BrokerEpoch, BrokerId, DirectoryId, Offset};
+use metadata::{BrokerRegistration, Record, RewoundLog};
+use types::{BrokerEpoch, BrokerId, DirectoryId, Offset, Timestamp};
 
 use super::directories::append_directory_failure_records;
 use super::directory_age::heartbeat_record;
@@ -30,6 +30,9 @@ pub struct Heartbeat {
     pub wants_shutdown: bool,
     /// Whether all log directories have stored `broker_epoch` and `wants_shutdown`.
     pub has_stored_run: bool,
+    pub rewound_logs: Vec<RewoundLog>,
+    /// The time of the decision.
+    pub now: Timestamp,
     /// The broker's failed log directories.
     pub offline_log_dirs: Vec<DirectoryId>,
     /// Log directories that accept no new replicas, or `None` if the request version lacks the
@@ -98,6 +101,12 @@ pub fn decide_heartbeat(
     // Handle a new directory failure on its own, because it moves leaderships and so affects
     // fencing and shutdown. Any such state change is decided on the next heartbeat.
     append_directory_failure_records(cluster, broker, &heartbeat.offline_log_dirs, &mut records);
+    // A rewind must precede the elections too.
+    if records.is_empty() {
+        records = cluster
+            .image
+            .rewind_records(broker.id, &heartbeat.rewound_logs, heartbeat.now);
+    }
     if !records.is_empty() {
         let outcome = HeartbeatOutcome {
             before,

@@ -11,7 +11,9 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use metadata::{Image, PartitionRegistration, Record, UNACCEPTED_ROLLBACK, unused_leader_epoch};
+use metadata::{
+    DirectoryAge, Image, PartitionRegistration, Record, UNACCEPTED_ROLLBACK, unused_leader_epoch,
+};
 use types::{BrokerEpoch, BrokerId, Instant, LeaderEpoch, Now, Offset, PartitionIndex, TopicId};
 
 use super::change::{PartitionChange, new_leader};
@@ -282,19 +284,21 @@ impl Comparison<'_> {
                 || !image.has_unaccepted_rollback()
                     && self.report(id).is_some_and(|it| it.is_old_duplicate)
         };
-        // A broker that has its newer directories again may have been out of sync.
-        let is_outdated = |id| {
-            has_older_copy(id)
-                || !image.directory_age(id).is_current()
-                    && self.partition.last_leader().is_some_and(has_older_copy)
+        let is_empty = |id| {
+            let is_new = self.partition.adding_replicas.contains(&id);
+            self.report(id)
+                .is_some_and(|it| (it.has_lost_files || is_new) && it.end_offset == Offset::ZERO)
         };
-        replicas.iter().all(|id| {
-            let is_new = self.partition.adding_replicas.contains(id);
-            replicas.len() > 1 && is_outdated(*id)
-                || self.report(*id).is_some_and(|it| {
-                    (it.has_lost_files || is_new) && it.end_offset == Offset::ZERO
-                })
-        })
+        let last_leader = self.partition.last_leader();
+        // A replica that is corrected before the last leader may have been out of sync.
+        let may_lag = |id| match image.directory_age(id) {
+            DirectoryAge::Current => false,
+            DirectoryAge::Returned if last_leader.is_some_and(is_empty) => true,
+            _ => last_leader.is_some_and(has_older_copy),
+        };
+        replicas
+            .iter()
+            .all(|&id| is_empty(id) || replicas.len() > 1 && (has_older_copy(id) || may_lag(id)))
     }
 
     /// Returns the winner under `unclean.leader.election.enable`. See [`Election::Unclean`].

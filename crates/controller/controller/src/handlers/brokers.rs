@@ -12,7 +12,7 @@ use controller_core::{
     decide_register_controller, decide_unregister_broker, decide_unregister_controller,
 };
 use environment::Reply;
-use metadata::{Endpoint, FeatureRange, HistoryStamp, Image, SecurityProtocol};
+use metadata::{Endpoint, FeatureRange, HistoryStamp, Image, RewoundLog, SecurityProtocol};
 use metadata_store::{SessionEpoch, Store};
 use protocol::ErrorCode;
 use protocol::messages::allocate_producer_ids::{
@@ -37,7 +37,7 @@ use protocol::messages::unregister_controller::{
 };
 use timeline::Trigger;
 use timeline_core::Cause;
-use types::{BrokerEpoch, BrokerId, Offset, PartitionIndex};
+use types::{BrokerEpoch, BrokerId, LeaderEpoch, Offset, PartitionIndex};
 
 use super::{IncomingRequest, decode_body};
 use crate::error_map::ToErrorCode;
@@ -270,6 +270,12 @@ impl Decide for BrokerHeartbeatRequest {
                 || context.sessions.has_stale_metadata(broker, context.image),
             wants_shutdown: self.want_shut_down,
             has_stored_run: self.has_stored_run,
+            rewound_logs: Vec::from_iter(self.rewound_logs.iter().map(|it| RewoundLog {
+                topic: it.topic_id,
+                partition: PartitionIndex(it.partition_index),
+                leader_epoch: LeaderEpoch(it.leader_epoch),
+            })),
+            now: context.now.wall,
             offline_log_dirs: self.offline_log_dirs.clone(),
             cordoned_log_dirs: self.cordoned_log_dirs.clone(),
         };

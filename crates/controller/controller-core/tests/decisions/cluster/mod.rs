@@ -324,6 +324,8 @@ impl Simulation {
             wants_fence: false,
             wants_shutdown: false,
             has_stored_run: false,
+            rewound_logs: Vec::new(),
+            now: types::Timestamp(0),
             offline_log_dirs: Vec::new(),
             cordoned_log_dirs: None,
         }

@@ -1,6 +1,8 @@
 //! The BrokerHeartbeat API, key 63.
 
-pub use request::{BrokerHeartbeatRequest, ConfiguredController, LogEnd, RemovedLogsTopic};
+pub use request::{
+    BrokerHeartbeatRequest, ConfiguredController, LogEnd, RemovedLogsTopic, RewoundPartition,
+};
 pub use response::BrokerHeartbeatResponse;
 
 pub mod request {
@@ -45,6 +47,8 @@ pub mod request {
         pub has_stored_run: bool,
         /// `Controllers`, array of ConfiguredController, versions 0+, tag 18529.
         pub controllers: Vec<ConfiguredController>,
+        /// `RewoundLogs`, array of RewoundPartition, versions 0+, tag 18530.
+        pub rewound_logs: Vec<RewoundPartition>,
     }
 
     impl Default for BrokerHeartbeatRequest {
@@ -68,6 +72,7 @@ pub mod request {
                 may_have_other_logs: false,
                 has_stored_run: false,
                 controllers: Default::default(),
+                rewound_logs: Default::default(),
             }
         }
     }
@@ -137,6 +142,14 @@ pub mod request {
                             "BrokerHeartbeatRequest.Controllers",
                             true,
                             8,
+                            version,
+                        )?
+                    }
+                    18530 => {
+                        value.rewound_logs = reader.structs(
+                            "BrokerHeartbeatRequest.RewoundLogs",
+                            true,
+                            25,
                             version,
                         )?
                     }
@@ -247,6 +260,16 @@ pub mod request {
                     "BrokerHeartbeatRequest.Controllers",
                     true,
                     &self.controllers,
+                    version,
+                )?;
+                writer.end_tag(start);
+            }
+            if !self.rewound_logs.is_empty() {
+                let start = writer.begin_tag(&count, 18530);
+                writer.structs(
+                    "BrokerHeartbeatRequest.RewoundLogs",
+                    true,
+                    &self.rewound_logs,
                     version,
                 )?;
                 writer.end_tag(start);
@@ -367,6 +390,36 @@ pub mod request {
             writer.i32(self.node_id);
             writer.text("ConfiguredController.Host", true, &self.host)?;
             writer.u16(self.port);
+            writer.empty_tags();
+            Ok(())
+        }
+    }
+
+    /// The struct `RewoundPartition`, versions 0-2.
+    #[derive(Clone, Debug, PartialEq, Default)]
+    pub struct RewoundPartition {
+        /// `TopicId`, uuid, versions 0+.
+        pub topic_id: Uuid,
+        /// `PartitionIndex`, int32, versions 0+.
+        pub partition_index: i32,
+        /// `LeaderEpoch`, int32, versions 0+.
+        pub leader_epoch: i32,
+    }
+
+    impl Struct for RewoundPartition {
+        fn read(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+            let mut value = Self::default();
+            value.topic_id = reader.uuid("RewoundPartition.TopicId")?;
+            value.partition_index = reader.i32("RewoundPartition.PartitionIndex")?;
+            value.leader_epoch = reader.i32("RewoundPartition.LeaderEpoch")?;
+            reader.skip_tags("RewoundPartition")?;
+            Ok(value)
+        }
+
+        fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
+            writer.uuid(self.topic_id);
+            writer.i32(self.partition_index);
+            writer.i32(self.leader_epoch);
             writer.empty_tags();
             Ok(())
         }
