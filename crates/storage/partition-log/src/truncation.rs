@@ -57,7 +57,7 @@ impl PartitionLog {
             return self.truncate_fully_and_start_at(start, now);
         }
         let plan = self.begin_truncation(offset)?;
-        if plan.end <= start {
+        if plan.end <= start || plan.end < self.cleaned_end() {
             return self.truncate_fully_and_start_at(start, now);
         }
         self.apply_truncation(plan)
@@ -151,9 +151,16 @@ impl PartitionLog {
                 let base = self
                     .header_of(&location)
                     .map_or(offset, |header| header.base_offset);
-                let end = match base > offset && self.corrupt_range_at(offset).is_none() {
-                    // A corrupt base offset may have caused this gap, so truncate before it.
-                    true => self.find_end_before(location.segment, location.position, offset)?,
+                // A gap may be due to a corrupt base offset, or to compaction by truncated records.
+                let may_follow_gap = base > offset || self.may_have_gaps();
+                let end = match may_follow_gap && self.corrupt_range_at(offset).is_none() {
+                    true => self.find_end_before(
+                        location.segment,
+                        location.position,
+                        offset
+                            .min(Offset(base.0 - 1))
+                            .max(self.segment_base(location.segment)),
+                    )?,
                     false => base,
                 };
                 (location.segment, location.position, end.min(offset))

@@ -284,6 +284,22 @@ fn truncation_inside_offset_gap_falls_back_to_previous_batch() {
     assert_eq!(fixture.log().log_end_offset(), Offset(4));
 }
 
+#[test]
+fn truncation_after_compaction_gap_leaves_no_gap_at_end() {
+    let mut fixture = Fixture::new(partition_log::LogConfig {
+        compacted: true,
+        ..small_config()
+    });
+    fill_with_pairs(&mut fixture, 2);
+    let (later, now) = (
+        read_batches(&mut flushed_log(40), Offset(40), Offset(42)),
+        fixture.now,
+    );
+    fixture.log().append_as_follower(&later, now).unwrap();
+    fixture.log().truncate_to(Offset(40), now).unwrap();
+    assert!(fixture.log().log_end_offset() <= Offset(4));
+}
+
 /// Writes two batches of the first segment over the preceding ones, unaligned. They are
 /// followed by `following` batches.
 fn log_with_misplaced_batches(following: usize) -> Fixture {
