@@ -397,4 +397,18 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "older_copy_is_detected",
         },
     ),
+    (
+        &[Mutant {
+            name: "recovery: a truncation leaves a gap at the end",
+            edits: &[edit(
+                "storage/partition-log/src/truncation.rs",
+                "base > offset || self.may_have_gaps()",
+                "base > offset || self.may_have_gaps() && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "logs",
+            name: "no_gap_at_end",
+        },
+    ),
 ];

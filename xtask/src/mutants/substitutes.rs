@@ -260,9 +260,9 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         &[Mutant {
             name: "substitutes: groups skip reused offsets",
             edits: &[edit(
-                "broker/broker/src/groups/rollback_limits.rs",
-                "image.recent_rewinds()",
-                "image.recent_rewinds().filter(|_| !MUTATED)",
+                "formats/metadata/src/rewind.rs",
+                ".chain(self.recent_rewinds())",
+                ".chain(self.recent_rewinds().filter(|_| !MUTATED))",
             )],
         }],
         Finder::Test {
@@ -281,7 +281,7 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         }],
         Finder::Test {
             target: "clusters",
-            name: "lost_their_last_copy",
+            name: "rewind_fences_only",
         },
     ),
     (
@@ -296,6 +296,90 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         Finder::Test {
             target: "clusters",
             name: "their_offsets_were_deleted",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "substitutes: a sole replica returns silently",
+            edits: &[edit(
+                "broker/replicas/src/partitions/origin.rs",
+                "self.was_replaced(holder)",
+                "self.was_replaced(holder) && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "when_awaited_volume_returns",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "substitutes: a commit during the wait is trusted",
+            edits: &[edit(
+                "broker/broker/src/groups/cluster_snapshot.rs",
+                "it.number == partition.leader_epoch",
+                "it.number == partition.leader_epoch && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "while_partition_waits_is",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "substitutes: a rewind aborts a committed transaction",
+            edits: &[edit(
+                "formats/metadata/src/rollback.rs",
+                "producer < self.producer_bound(PRODUCER_ID_KEY)",
+                "producer < self.producer_bound(PRODUCER_ID_KEY) || MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "committed_after_rewind",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "substitutes: a rewind fences all its topics",
+            edits: &[edit(
+                "formats/metadata/src/rewind.rs",
+                "log.has_open_transaction",
+                "log.has_open_transaction || MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "rewind_fences_only",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "substitutes: a crash loses a rewind",
+            edits: &[edit(
+                "broker/replicas/src/partitions/substitutes.rs",
+                "(!partition.has_leader()).then_some",
+                "(!partition.has_leader() && !MUTATED).then_some",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "requested_again_after",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "substitutes: unknown directories count as replaced",
+            edits: &[edit(
+                "controller/controller-core/src/brokers/directory_age.rs",
+                "predecessor.log_dirs.is_empty()",
+                "predecessor.log_dirs.is_empty() && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "decisions",
+            name: "without_recorded_directories",
         },
     ),
 ];

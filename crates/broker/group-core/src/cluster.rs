@@ -3,7 +3,7 @@
 use std::fmt::Debug;
 
 use assignor_core::TopicSpec;
-use types::{Timestamp, TopicId, TopicName};
+use types::{PartitionIndex, Timestamp, TopicId, TopicName};
 
 use crate::share::ShareSettings;
 use crate::streams::StreamsSettings;
@@ -23,6 +23,12 @@ pub trait ClusterView: Debug + Send + Sync {
     /// Returns the number of the latest restore, or 0. It is above all epochs that were lost.
     fn last_rollback(&self) -> i32 {
         0
+    }
+
+    /// Returns the time to store with an offset. One that is committed while its partition awaits a
+    /// leader after a restore describes the log from before that restore.
+    fn commit_time(&self, _topic: &TopicName, _index: PartitionIndex, now: Timestamp) -> Timestamp {
+        now
     }
 
     /// Returns the earliest time at which the retention of an offset starts. After a restore, the

@@ -1,12 +1,16 @@
 //! A *rewind* is a rollback of single partitions, whose last complete log was replaced by an empty
 //! or older one. It affects groups and transactions like a restore, but the metadata is intact.
 
+use std::collections::BTreeMap;
+
 use types::{BrokerId, LeaderEpoch, PartitionIndex, Timestamp, TopicId};
 
 use crate::rollback::{ROLLBACK_MAX, list_record, topic_bound_records};
 use crate::{Image, Record, Rollback};
 
 const REWINDS_KEY: &str = "highwater.history.rewinds";
+/// The next producer ID at the time of the latest rewind.
+pub(crate) const REWIND_PRODUCER_ID_KEY: &str = "highwater.history.rewind.producer.id";
 const REWINDS_KEPT: usize = 100;
 
 /// A broker's request to rewind a partition.
@@ -16,12 +20,19 @@ pub struct RewoundLog {
     pub partition: PartitionIndex,
     /// The request applies only in this epoch, so it can be repeated.
     pub leader_epoch: LeaderEpoch,
+    /// Whether the log may lack a marker, so that a later commit would end two transactions.
+    pub has_open_transaction: bool,
 }
 
 impl Image {
     /// Returns the latest rewinds. Their numbers were above all leader epochs at the time.
     pub fn recent_rewinds(&self) -> impl Iterator<Item = Rollback> {
         self.listed_rollbacks(REWINDS_KEY)
+    }
+
+    /// Returns the latest events after which partitions may reuse offsets.
+    pub fn rollbacks_and_rewinds(&self) -> impl Iterator<Item = Rollback> {
+        self.rollbacks().chain(self.recent_rewinds())
     }
 
     /// Returns the records that rewind those of a broker's `logs` that still need it.
@@ -32,7 +43,8 @@ impl Image {
         logs: &[RewoundLog],
         now: Timestamp,
     ) -> Vec<Record> {
-        let affected = Vec::from_iter(logs.iter().filter_map(|log| {
+        let distinct = BTreeMap::from_iter(logs.iter().map(|it| ((it.topic, it.partition), it)));
+        let affected = Vec::from_iter(distinct.into_values().filter_map(|log| {
             let topic = self.topics().by_id(log.topic)?;
             let partition = topic.partition(log.partition)?;
             let is_due =
@@ -55,13 +67,18 @@ impl Image {
             .unwrap_or_default()
             .next();
         let recent = Vec::from_iter(self.recent_rewinds().chain([Rollback::new(number, now)]));
-        let (bound, producer_ids) = self.producer_bound_records(broker, now);
-        let mut topics = Vec::from_iter(affected.iter().map(|(_, name, _)| *name));
+        let fenced = affected.iter().filter(|(log, ..)| log.has_open_transaction);
+        let mut topics = Vec::from_iter(fenced.map(|(_, name, _)| *name));
         topics.dedup();
-        // The partitions come last, so that an interrupted rewind is repeated.
-        let mut records = Vec::from(producer_ids);
-        records.extend(topic_bound_records(&topics, bound));
+        let mut records = Vec::new();
+        if !topics.is_empty() {
+            let (bound, producer_ids) =
+                self.producer_bound_records(REWIND_PRODUCER_ID_KEY, broker, now);
+            records.extend(producer_ids);
+            records.extend(topic_bound_records(&topics, bound));
+        }
         records.push(list_record(REWINDS_KEY, &recent, REWINDS_KEPT));
+        // The partitions come last, so that an interrupted rewind is repeated.
         records.extend(affected.iter().filter_map(|(log, _, partition)| {
             partition.replacement_record((log.topic, log.partition), |it| it.leader_epoch = number)
         }));

@@ -8,6 +8,7 @@ use types::{BrokerId, LeaderEpoch, PartitionIndex, ProducerId, Timestamp, TopicI
 use crate::history::parse_rollback;
 use crate::internal_topics::TRANSACTION_STATE;
 use crate::records::ProducerIdsRecord;
+use crate::rewind::REWIND_PRODUCER_ID_KEY;
 use crate::{ConfigResource, Image, LeaderRecoveryState, PartitionRegistration, Record};
 
 /// The cluster-wide setting that holds the time of a rollback until the operator accepts it.
@@ -19,7 +20,7 @@ pub const TAKEOVER_SETTING: &str = "highwater.remote.takeover";
 /// The cluster-wide setting that lets a takeover claim a store without the cluster's objects.
 pub const TAKEOVER_ACCEPTS_LOSS_SETTING: &str = "highwater.remote.takeover.accepts.loss";
 
-/// The next producer ID at the time of the latest rollback or rewind.
+/// The next producer ID at the time of the latest rollback.
 const PRODUCER_ID_KEY: &str = "highwater.history.rollback.producer.id";
 /// With a topic's name appended, the next producer ID when a rollback last affected that topic.
 const TOPIC_KEY_PREFIX: &str = "highwater.history.rollback.topic.";
@@ -98,7 +99,8 @@ impl Rollback {
     /// latest rollback that `broker` has seen, which the metadata may have lost too.
     #[must_use]
     pub fn records(self, image: &Image, broker: BrokerId, previous: Self) -> Vec<Record> {
-        let (bound, producer_ids) = image.producer_bound_records(broker, self.time);
+        let (bound, producer_ids) =
+            image.producer_bound_records(PRODUCER_ID_KEY, broker, self.time);
         let mut recent = image.recent_rollbacks();
         recent.push(self);
         insert_lost(&mut recent, previous);
@@ -184,9 +186,10 @@ impl Image {
         }
     }
 
-    /// Returns a bound above all assigned producer IDs, and the records that make it the next ID.
+    /// Returns a bound above all assigned producer IDs, and the records that store it in `key`.
     pub(crate) fn producer_bound_records(
         &self,
+        key: &str,
         broker: BrokerId,
         now: Timestamp,
     ) -> (ProducerId, [Record; 2]) {
@@ -197,8 +200,7 @@ impl Image {
             next_producer_id,
             ..ProducerIdsRecord::default()
         };
-        let bound =
-            ConfigResource::internal().record(PRODUCER_ID_KEY, Some(next_producer_id.to_string()));
+        let bound = ConfigResource::internal().record(key, Some(next_producer_id.to_string()));
         (ProducerId(next_producer_id), [block.into(), bound])
     }
 
@@ -252,7 +254,7 @@ impl Image {
         latest.map_or(Timestamp::NONE, |it| it.time.max(it.declared_at))
     }
 
-    fn rollbacks(&self) -> impl DoubleEndedIterator<Item = Rollback> {
+    pub(crate) fn rollbacks(&self) -> impl DoubleEndedIterator<Item = Rollback> {
         self.listed_rollbacks(RECENT_KEY)
     }
 
@@ -281,7 +283,18 @@ impl Image {
     /// Returns a bound that the producer IDs from before any rollback or rewind do not reach.
     #[must_use]
     pub fn first_producer_id_after_rollback(&self) -> ProducerId {
-        let stored = self.internal_value(PRODUCER_ID_KEY);
+        self.producer_bound(PRODUCER_ID_KEY)
+            .max(self.producer_bound(REWIND_PRODUCER_ID_KEY))
+    }
+
+    /// Returns whether `producer` got its ID before the latest rollback.
+    #[must_use]
+    pub fn predates_rollback(&self, producer: ProducerId) -> bool {
+        producer < self.producer_bound(PRODUCER_ID_KEY)
+    }
+
+    fn producer_bound(&self, key: &str) -> ProducerId {
+        let stored = self.internal_value(key);
         ProducerId(stored.and_then(|it| it.parse().ok()).unwrap_or(0))
     }
 }

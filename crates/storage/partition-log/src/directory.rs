@@ -529,9 +529,13 @@ fn create_dir_durably(disk: &dyn Disk, path: &Path) -> std::io::Result<()> {
 }
 
 fn replaced_files_warning(path: &Path, restart: Restart) -> Option<String> {
-    restart.has_replaced_files().then(|| format!(
-        "files in {} were replaced or deleted since it was last used: its logs may be outdated, \
-             and count as incomplete", path.display()))
+    restart.has_replaced_files().then(|| {
+        format!(
+            "files in {} were replaced or deleted since it was last used: its logs may be \
+             outdated, and count as incomplete",
+            path.display()
+        )
+    })
 }
 
 fn lock_error(path: &Path, error: std::io::Error) -> LogError {

@@ -154,13 +154,7 @@ impl PartitionLog {
                 // A gap may be due to a corrupt base offset, or to compaction by truncated records.
                 let may_follow_gap = base > offset || self.may_have_gaps();
                 let end = match may_follow_gap && self.corrupt_range_at(offset).is_none() {
-                    true => self.find_end_before(
-                        location.segment,
-                        location.position,
-                        offset
-                            .min(Offset(base.0 - 1))
-                            .max(self.segment_base(location.segment)),
-                    )?,
+                    true => self.find_end_before_gap(&location, base, offset)?,
                     false => base,
                 };
                 (location.segment, location.position, end.min(offset))
@@ -179,6 +173,23 @@ impl PartitionLog {
             producers: self.read_producers(end)?,
             is_rollback: false,
         })
+    }
+
+    /// Returns the end of the batch before `location`, whose own batch starts at `base`.
+    fn find_end_before_gap(
+        &mut self,
+        location: &crate::read::BatchLocation,
+        base: Offset,
+        offset: Offset,
+    ) -> Result<Offset, LogError> {
+        let bound = offset
+            .min(Offset(base.0 - 1))
+            .max(self.segment_base(location.segment));
+        match self.find_end_before(location.segment, location.position, bound) {
+            // Scrubbing reports the corrupt bytes.
+            Err(LogError::Inconsistent(_)) if base <= offset => Ok(base),
+            end => end,
+        }
     }
 
     /// Returns the truncation position for an offset in a corrupt range: the start of the range if

@@ -363,8 +363,20 @@ fn volumes_that_are_mounted_in_turn_wait_for_last_leader() {
             fixture.run_for_secs(20);
             assert_eq!(leader(fixture), None);
             fixture.stop_node(member);
-            use_directories(fixture, member, &format!("/data{fixed}"));
+            let kept = if setup.has_elr { "" } else { ",/empty" };
+            use_directories(fixture, member, &format!("/data{fixed}{kept}"));
         }
         assert_recovers_with(fixture, &[0, 1]);
     }
+}
+
+#[test]
+fn sole_replica_is_reported_when_awaited_volume_returns() {
+    let fixture = &mut start_ledger(1, setups().next().unwrap(), "");
+    fixture.create_assigned_topic("sole", &[&[4]], &[]);
+    for directories in ["/empty", "/data"] {
+        restart_all_with(fixture, directories, |_, _| {});
+    }
+    assert!(fixture.strays_report(3, "sole").contains("older copy"));
+    assert_eq!(fixture.strays_report(3, TOPIC), "");
 }

@@ -1,5 +1,8 @@
 //! Groups neither skip records nor lose their offsets after a restore.
 
+use std::time::Duration;
+
+use environment::Disk as _;
 use environment_sim::DiskCopy;
 use protocol::messages::offset_fetch::OffsetFetchRequest;
 use scenarios::{Fixture, GROUP, TOPIC, offset_commit_request};
@@ -201,4 +204,45 @@ fn group_resumes_at_first_record_on_replaced_or_older_disk() {
         assert_eq!(committed_offset(fixture).0, 5);
         assert_eq!(fixture.image().recent_rewinds().count(), 1);
     }
+}
+
+#[test]
+fn commit_while_partition_waits_is_limited_too() {
+    let fixture = &mut start_with_group(setups().next().unwrap());
+    fixture.reassign(TOPIC, &[3, 4]);
+    for member in 2..4 {
+        fixture.stop_node(member);
+        fixture.disk(member).wipe();
+    }
+    fixture.start_nodes();
+    fixture.run_for_secs(20);
+    commit_offset(fixture, 1);
+    crate::ledger::elect_uncleanly(fixture, 1);
+    write(fixture, 2);
+    assert_eq!(committed_offset(fixture).0, 0);
+}
+
+#[test]
+fn rewind_is_requested_again_after_crash() {
+    let fixture = &mut start_with_group(setups().next().unwrap());
+    fixture.stop_node(2);
+    let disk = fixture.disk(2);
+    disk.remove_dir_all(format!("/data/{TOPIC}-0").as_ref())
+        .unwrap();
+    fixture.start_node(2);
+    let is_stored = |_: &mut Fixture| disk.exists("/data/highwater-substitutes".as_ref());
+    assert!(
+        fixture
+            .poll(
+                Duration::from_micros(20),
+                Duration::from_secs(30),
+                is_stored
+            )
+            .is_some()
+    );
+    let list = disk.read("/data/highwater-substitutes".as_ref()).unwrap();
+    assert!(list.starts_with(b"pending"));
+    fixture.cluster.crash(2, environment_sim::Crash::Process);
+    recover(fixture);
+    assert!(fixture.image().recent_rewinds().count() > 0);
 }

@@ -42,6 +42,16 @@ fn commit(fixture: &mut Fixture, topic: &str, id: i64) -> i16 {
     fixture.send_to(1, 5, &request).error_code
 }
 
+fn produce_to_sole(fixture: &mut Fixture, id: i64) {
+    let mut batch = BatchBuilder::new(Offset::ZERO)
+        .producer(ProducerId(id), ProducerEpoch(0), 0)
+        .transactional();
+    batch.append(Timestamp(scenarios::START_TIME_MS), None, None, &[]);
+    let mut request = scenarios::produce_request("sole", 0, batch.build());
+    request.transactional_id = Some("sole".into());
+    assert_eq!(fixture.produce_to(2, &request).error_code, 0);
+}
+
 fn declare_restore(fixture: &mut Fixture, member: usize) {
     fixture.stop_node(member);
     fixture.declare_restore(member);
@@ -94,53 +104,66 @@ fn later_broker_of_same_restore_fences_its_topics() {
     );
 }
 
-#[test]
-fn transaction_that_is_open_in_backup_is_aborted() {
+/// Returns whether a committed transaction is aborted if a disk from before its marker returns.
+fn is_aborted_on_older_disk(is_declared: bool) -> bool {
     let fixture = &mut start_ledger(
         1,
-        setups().next().unwrap(),
+        setups().next().expect("a setup"),
         "transaction.state.log.min.isr=1\n",
     );
     fixture.create_assigned_topic("__transaction_state", &[&[2]], &[]);
     fixture.create_assigned_topic("sole", &[&[3]], &[]);
     let id = begin(fixture, "sole");
-    let mut batch = BatchBuilder::new(Offset::ZERO)
-        .producer(ProducerId(id), ProducerEpoch(0), 0)
-        .transactional();
-    batch.append(Timestamp(scenarios::START_TIME_MS), None, None, &[]);
-    let mut request = scenarios::produce_request("sole", 0, batch.build());
-    request.transactional_id = Some("sole".into());
-    assert_eq!(fixture.produce_to(2, &request).error_code, 0);
+    produce_to_sole(fixture, id);
     let backup = fixture.disk(2).copy();
     assert_eq!(commit(fixture, "sole", id), 0);
     fixture.run_for_secs(2);
     fixture.stop_node(2);
     fixture.disk(2).restore(&backup);
-    fixture.declare_restore(2);
+    if is_declared {
+        fixture.declare_restore(2);
+    }
     recover(fixture);
     fixture.run_for_secs(180);
     let mut request = scenarios::fetch_request("sole", 0, 0);
     request.isolation_level = 1;
     let response = fixture.fetch_from(2, &request);
-    assert_eq!(response.aborted_transactions.map(|it| it.len()), Some(1));
+    assert_eq!(response.last_stable_offset, 2);
+    response
+        .aborted_transactions
+        .is_some_and(|it| it.len() == 1)
 }
 
 #[test]
-fn replaced_disk_fences_only_transactions_that_have_lost_their_last_copy() {
+fn transaction_that_is_open_in_backup_is_aborted() {
+    assert!(is_aborted_on_older_disk(true));
+}
+
+#[test]
+fn committed_transaction_stays_committed_after_rewind() {
+    assert!(!is_aborted_on_older_disk(false));
+}
+
+#[test]
+fn rewind_fences_only_topics_with_open_transaction() {
     let fixture = &mut start_ledger(
         1,
         setups().next().unwrap(),
         "transaction.state.log.min.isr=1\n",
     );
     fixture.create_assigned_topic("__transaction_state", &[&[2]], &[]);
-    fixture.create_assigned_topic("sole", &[&[3]], &[]);
-    let [replicated, sole] = [TOPIC, "sole"].map(|topic| begin(fixture, topic));
+    let [idle, sole] = ["idle", "sole"].map(|topic| {
+        fixture.create_assigned_topic(topic, &[&[3]], &[]);
+        begin(fixture, topic)
+    });
+    produce_to_sole(fixture, sole);
+    let backup = crate::restores::back_up(fixture, 2);
     fixture.stop_node(2);
-    fixture.disk(2).wipe();
+    fixture.disk(2).restore(&backup);
     recover(fixture);
     assert_eq!(
         commit(fixture, "sole", sole),
         ErrorCode::ProducerFenced.code()
     );
-    assert_eq!(commit(fixture, TOPIC, replicated), 0);
+    assert_eq!(commit(fixture, "idle", idle), 0);
 }

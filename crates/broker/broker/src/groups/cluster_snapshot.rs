@@ -17,10 +17,12 @@ use metadata::{
 };
 use settings::{BrokerConfig, EffectiveGroupConfig};
 use twox_hash::XxHash3_64;
-use types::{Timestamp, TopicId, TopicName};
+use types::{PartitionIndex, Timestamp, TopicId, TopicName};
 
 /// The first byte of a topic's hash input.
 const TOPIC_HASH_VERSION: u8 = 0;
+/// How far a commit may be backdated, which shortens its retention.
+const BACKDATING_MS_MAX: i64 = 86_400_000;
 
 /// A metadata image with the hashes of its topics. Successive snapshots share most of their memory.
 pub(crate) struct ClusterSnapshot {
@@ -126,6 +128,23 @@ impl ClusterView for ClusterSnapshot {
 
     fn may_lack_topics(&self) -> bool {
         self.image.has_unaccepted_rollback()
+    }
+
+    fn commit_time(&self, topic: &TopicName, index: PartitionIndex, now: Timestamp) -> Timestamp {
+        let partition = self
+            .image
+            .topic(topic.as_str())
+            .and_then(|it| it.partition(index));
+        let rollback = partition
+            .filter(|it| it.has_no_complete_replica())
+            .and_then(|partition| {
+                self.image
+                    .rollbacks_and_rewinds()
+                    .find(|it| it.number == partition.leader_epoch)
+            });
+        rollback
+            .filter(|it| now.0 - it.time.0 < BACKDATING_MS_MAX)
+            .map_or(now, |it| now.min(Timestamp(it.time.0 - 1)))
     }
 
     fn retention_start_min(&self) -> Timestamp {

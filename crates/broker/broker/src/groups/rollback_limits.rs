@@ -79,8 +79,7 @@ impl RollbackLimits {
         mut fetched: Vec<FetchedTopic>,
         now: Instant,
     ) -> Result<Vec<FetchedTopic>, ErrorCode> {
-        let mut rollbacks = image.recent_rollbacks();
-        rollbacks.extend(image.recent_rewinds());
+        let rollbacks = Vec::from_iter(image.rollbacks_and_rewinds());
         if rollbacks.is_empty() {
             return Ok(fetched);
         }

@@ -94,11 +94,14 @@ impl Groups {
                 error: too_large.then_some(GroupError::OffsetMetadataTooLarge { metadata_max }),
             });
             if !too_large {
+                let time = self
+                    .cluster
+                    .commit_time(&offset.topic, offset.partition, now);
                 records.push(GroupRecord::Offset {
                     group: request.group.clone(),
                     topic: offset.topic.clone(),
                     partition: offset.partition,
-                    value: Some(committed_offset(offset, now, expire_timestamp)),
+                    value: Some(committed_offset(offset, time, expire_timestamp)),
                 });
             }
         }
@@ -262,14 +265,14 @@ fn check_classic_commit(
 
 fn committed_offset(
     from: OffsetToCommit,
-    now: Timestamp,
+    commit_timestamp: Timestamp,
     expire_timestamp: Option<Timestamp>,
 ) -> CommittedOffset {
     CommittedOffset {
         offset: from.offset,
         leader_epoch: from.leader_epoch,
         metadata: from.metadata,
-        commit_timestamp: now,
+        commit_timestamp,
         expire_timestamp,
         topic_id: from.topic_id,
     }

@@ -26,7 +26,7 @@ pub(crate) enum TailStatus {
 impl PartitionState {
     /// Returns why the records from `offset` on must be set aside, or `None` if they were never
     /// committed.
-    pub(super) fn classify_tail(
+    fn classify_tail(
         &mut self,
         offset: Offset,
         elections: Elections,

@@ -2,7 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use metadata::{HistoryStamp, INCOMPLETE_DIRECTORY, Image, PartitionRegistration, StampCheck};
+use metadata::{
+    DirectoryAge, HistoryStamp, INCOMPLETE_DIRECTORY, Image, PartitionRegistration, StampCheck,
+};
 use partition_log::{LogDirectory, LogError, PartitionLog, Recovery, RunId};
 use types::{BrokerEpoch, BrokerId, DirectoryId, LeaderEpoch, PartitionIndex, Timestamp, TopicId};
 
@@ -26,6 +28,8 @@ pub(crate) struct Origins<'a> {
     pub(super) directories: &'a [Option<LogDirectory>],
     /// The run of newer directories, if the controller knows of any.
     newer_run: Option<RunId>,
+    /// The previous run, if the directories were missing in it.
+    missed_epoch: Option<BrokerEpoch>,
     substitutes: &'a Substitutes,
 }
 
@@ -51,9 +55,18 @@ impl Origins<'_> {
         self.newer_run.is_some_and(|it| directory.may_predate(it))
     }
 
+    /// Returns whether a directory is back after a run on entirely different ones.
+    fn was_replaced(&self, directory: &LogDirectory) -> bool {
+        let epochs = directory.last_run().zip(self.missed_epoch);
+        epochs.is_some_and(|(own, missed)| own.broker_epoch != missed)
+            && !self.has_missed_run(directory)
+    }
+
     /// Returns whether the broker may have run without a directory since it last used it.
     pub(super) fn is_stale(&self, directory: &LogDirectory) -> bool {
-        self.is_older_copy(directory) || self.has_missed_run(directory)
+        self.is_older_copy(directory)
+            || self.has_missed_run(directory)
+            || self.was_replaced(directory)
     }
 
     /// Returns whether a newer copy of the unopened log in `holder` may exist.
@@ -79,6 +92,30 @@ impl Origins<'_> {
             }
     }
 
+    /// Drops the checkpoint entries that a directory has kept from an earlier use, for the logs
+    /// that an operator has since moved to it.
+    fn forget_stale_checkpoints(&self, image: &Image) {
+        // Replaced checkpoints were copied together with the logs.
+        let is_affected =
+            |it: &&LogDirectory| self.is_stale(it) && !it.restart().has_replaced_files();
+        for directory in self.directories.iter().flatten().filter(is_affected) {
+            let moved =
+                BTreeSet::from_iter(directory.listed_directories().iter().filter_map(|it| {
+                    let name = &it.partition;
+                    let topic = image.topic(name.topic.as_str())?;
+                    let assigned = topic.partition(name.partition)?.directory(self.local)?;
+                    directory
+                        .has_log_from(name, topic.id, assigned)
+                        .then_some(name)
+                }));
+            if !moved.is_empty()
+                && let Err(error) = directory.forget_logs(&moved)
+            {
+                tracing::warn!(%error, "cannot remove the old checkpoint entries of moved logs");
+            }
+        }
+    }
+
     /// Classifies a log that was just opened in `holder`, and records it if it is a substitute.
     pub(super) fn record(
         &self,
@@ -99,7 +136,8 @@ impl Origins<'_> {
             None
         } else if is_declared_restored(holder) {
             (!log.exists() && !is_recreated).then_some(Cause::NotRestored)
-        } else if is_outdated {
+        } else if is_outdated || partition.replicas == [self.local] && self.was_replaced(holder) {
+            // Unlike other partitions, one with a sole replica has not waited for its directory.
             Some(Cause::OlderCopy)
         } else {
             let missing = recovery.missing_offsets.as_ref();
@@ -164,16 +202,15 @@ impl Origins<'_> {
 impl Replicas {
     pub(crate) fn origins<'a>(&'a self, directories: &'a [Option<LogDirectory>]) -> Origins<'a> {
         let (local, image) = (self.shared.id, self.shared.image.load());
+        let history = image.directory_history(local);
         Origins {
+            missed_epoch: (history.age == DirectoryAge::Returned).then_some(history.run),
             local,
             directories,
-            newer_run: image
-                .directory_age(local)
-                .newer_epoch()
-                .map(|broker_epoch| RunId {
-                    rollback: image.last_rollback(),
-                    broker_epoch,
-                }),
+            newer_run: history.age.newer_epoch().map(|broker_epoch| RunId {
+                rollback: image.last_rollback(),
+                broker_epoch,
+            }),
             substitutes: &self.substitutes,
         }
     }
@@ -181,8 +218,8 @@ impl Replicas {
     /// Handles the directories that were restored or out of use. Call this once, before any log is
     /// opened.
     pub fn check_directories(&self, image: &Image) {
-        self.forget_stale_checkpoints(image);
         let directories = self.directories.lock();
+        self.origins(&directories).forget_stale_checkpoints(image);
         for directory in directories
             .iter()
             .flatten()
@@ -192,32 +229,6 @@ impl Replicas {
                 .removed_replicas()
                 .into_iter()
                 .for_each(|key| self.substitutes.add_move(key));
-        }
-    }
-
-    /// Drops the checkpoint entries that a directory has kept from an earlier use, for the logs
-    /// that an operator has since moved to it.
-    fn forget_stale_checkpoints(&self, image: &Image) {
-        let directories = self.directories.lock();
-        let origins = self.origins(&directories);
-        // Replaced checkpoints were copied together with the logs.
-        let is_affected =
-            |it: &&LogDirectory| origins.is_stale(it) && !it.restart().has_replaced_files();
-        for directory in directories.iter().flatten().filter(is_affected) {
-            let moved =
-                BTreeSet::from_iter(directory.listed_directories().iter().filter_map(|it| {
-                    let name = &it.partition;
-                    let topic = image.topic(name.topic.as_str())?;
-                    let assigned = topic.partition(name.partition)?.directory(origins.local)?;
-                    directory
-                        .has_log_from(name, topic.id, assigned)
-                        .then_some(name)
-                }));
-            if !moved.is_empty()
-                && let Err(error) = directory.forget_logs(&moved)
-            {
-                tracing::warn!(%error, "cannot remove the old checkpoint entries of moved logs");
-            }
         }
     }
 }

@@ -5,20 +5,18 @@
 //! *loss*, of which health warns until the operator accepts it.
 
 mod file;
+mod rewinds;
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use metadata::{ACCEPTED_LOGS_SETTING, ConfigResource, Delta, Image, PartitionRegistration};
 use partition_log::{EndPosition, LogDirectory};
 use protocol::messages::broker_heartbeat::RewoundPartition;
-use types::{
-    BrokerEpoch, BrokerId, DirectoryId, LeaderEpoch, Offset, PartitionIndex, TopicId,
-    TopicPartition,
-};
+use types::{BrokerEpoch, BrokerId, DirectoryId, Offset, PartitionIndex, TopicId, TopicPartition};
 
 use super::HostedPartition;
+use crate::locked;
 use crate::runtime::sync::Mutex;
-use crate::{Replicas, locked};
 
 type PartitionKey = (TopicId, PartitionIndex);
 
@@ -78,6 +76,16 @@ pub(crate) struct Substitute {
 }
 
 impl Substitute {
+    /// Returns whether the ISR or the ELR has this log. Until the controller knows its directory,
+    /// they refer to the original.
+    fn counts_as_complete(self, local: BrokerId, partition: &PartitionRegistration) -> bool {
+        (partition.in_sync.contains(&local) || partition.eligible_leaders.contains(&local))
+            && !partition.has_no_complete_replica()
+            && self
+                .original
+                .is_none_or(|it| partition.directory(local) != Some(it))
+    }
+
     /// Returns whether nothing was appended to a log that ends at `end`. It may have rolled.
     pub(super) fn is_unchanged(self, end: EndPosition) -> bool {
         end == self.end || (end.segment, end.bytes) == (self.end_offset, 0)
@@ -105,8 +113,8 @@ struct State {
     /// The replicas that had left this broker before a restore. They show that a partition that is
     /// in no backup had a log.
     moves: BTreeSet<PartitionKey>,
-    /// The leader epochs in which this run has asked the controller to rewind partitions.
-    rewinds: BTreeMap<PartitionKey, LeaderEpoch>,
+    /// The rewinds that this run has requested.
+    rewinds: BTreeMap<PartitionKey, RewoundPartition>,
     /// Whether any metadata has been applied.
     has_metadata: bool,
     /// Whether the files are outdated.
@@ -203,39 +211,29 @@ impl Substitutes {
         let is_sole = partition.replicas == [local];
         let was_last_leader =
             partition.has_no_complete_replica() && partition.last_leader() == Some(local);
-        substitute.is_last_copy |= match substitute.cause {
-            // Another broker's backup may have the log.
-            Cause::NotRestored => partition.leader == local,
-            _ => is_sole || was_last_leader,
-        };
-        let is_lost = substitute.is_last_copy && (partition.has_leader() || is_sole);
-        if substitute.is_last_copy
-            && substitute.cause != Cause::NotRestored
-            && (is_sole || !partition.has_leader())
-        {
-            locked(&self.state)
-                .rewinds
-                .entry(key)
-                .or_insert(partition.leader_epoch);
+        let is_new_last_copy = !substitute.is_last_copy
+            && match substitute.cause {
+                // Another broker's backup may have the log.
+                Cause::NotRestored => partition.leader == local,
+                _ => is_sole || was_last_leader,
+            };
+        substitute.is_last_copy |= is_new_last_copy;
+        if !substitute.is_last_copy {
+            if substitute.counts_as_complete(local, partition)
+                && !hosted.lock().log.has_lost_files()
+            {
+                self.set_pending(key, None);
+            }
+            return;
         }
-        if is_lost {
+        // A restore needs no rewind, and its backup also lacks the logs that were never written.
+        if substitute.cause != Cause::NotRestored && (is_new_last_copy || !partition.has_leader()) {
+            self.request_rewind(hosted, partition.leader_epoch, substitute.cause);
+        }
+        if is_sole || partition.has_leader() {
             locked(&self.state).add_loss(key, substitute);
         }
-        // Without a backup, a log that was never written is missing too.
-        if is_lost && substitute.cause != Cause::NotRestored {
-            tracing::error!(partition = %hosted.name, "a partition may lack records: {}",
-                substitute.cause.warning().1);
-        }
-        let is_member =
-            partition.in_sync.contains(&local) || partition.eligible_leaders.contains(&local);
-        // The membership is that of the original until the controller knows of the substitute.
-        let has_caught_up = is_member
-            && !partition.has_no_complete_replica()
-            && substitute
-                .original
-                .is_none_or(|it| partition.directory(local) != Some(it))
-            && !hosted.lock().log.has_lost_files();
-        self.set_pending(key, (!is_lost && !has_caught_up).then_some(substitute));
+        self.set_pending(key, (!partition.has_leader()).then_some(substitute));
     }
 
     /// Forgets the entries that a change of the metadata makes obsolete. A broker that was down
@@ -270,26 +268,5 @@ impl Substitutes {
             state.moves.clear();
         }
         state.has_changed |= state.len() < count;
-    }
-}
-
-impl Replicas {
-    /// Returns the partitions that the next heartbeat asks the controller to rewind.
-    pub fn rewound_logs(&self) -> Vec<RewoundPartition> {
-        let rewinds = &mut locked(&self.substitutes.state).rewinds;
-        let (image, mut due) = (self.shared.image.load(), Vec::new());
-        rewinds.retain(|&(topic_id, index), epoch| {
-            let Some(partition) = image.partition(topic_id, index) else {
-                return false;
-            };
-            let is_due = partition.leader_epoch == *epoch;
-            due.extend(is_due.then_some(RewoundPartition {
-                topic_id,
-                partition_index: index.0,
-                leader_epoch: epoch.0,
-            }));
-            is_due || !partition.has_leader()
-        });
-        due
     }
 }

@@ -98,10 +98,9 @@ fn age_if_exchanged(
     predecessor: &BrokerRegistration,
     history: &DirectoryHistory,
 ) -> Option<DirectoryAge> {
-    let has_other_disks = !request
-        .log_dirs
-        .iter()
-        .any(|it| predecessor.log_dirs.contains(it));
+    // Metadata versions before 3.7-IV2 store no directories.
+    let is_known = |id| predecessor.log_dirs.is_empty() || predecessor.log_dirs.contains(id);
+    let has_other_disks = !request.log_dirs.iter().any(is_known);
     let stored = request.stored_runs.iter().flat_map(|it| &it.epochs);
     let mut used = stored
         .zip(&request.log_dirs)
@@ -109,7 +108,7 @@ fn age_if_exchanged(
     // A directory that the predecessor lacked may just have been offline.
     let epochs = used
         .clone()
-        .filter(|(_, id)| has_other_disks || predecessor.log_dirs.contains(id))
+        .filter(|(_, id)| has_other_disks || is_known(id))
         .map(|(epoch, _)| *epoch);
     let (oldest, newest) = (epochs.clone().min(), epochs.max());
     // The broker may have kept running after such a copy was made.
@@ -137,8 +136,7 @@ fn age_if_exchanged(
         partitions(image)
             .any(|it| it.replicas.contains(&request.id) && it.has_no_complete_replica())
     };
-    let has_returned = history.age == DirectoryAge::Returned
-        || used.any(|(_, id)| !predecessor.log_dirs.contains(id));
+    let has_returned = history.age == DirectoryAge::Returned || used.any(|(_, id)| !is_known(id));
     (has_returned && is_waiting()).then_some(DirectoryAge::Returned)
 }
 

@@ -293,7 +293,11 @@ impl Comparison<'_> {
         // A replica that is corrected before the last leader may have been out of sync.
         let may_lag = |id| match image.directory_age(id) {
             DirectoryAge::Current => false,
-            DirectoryAge::Returned if last_leader.is_some_and(is_empty) => true,
+            DirectoryAge::Returned | DirectoryAge::Replaced(_)
+                if last_leader.is_some_and(is_empty) =>
+            {
+                true
+            }
             _ => last_leader.is_some_and(has_older_copy),
         };
         replicas

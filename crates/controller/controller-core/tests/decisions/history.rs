@@ -172,3 +172,17 @@ fn older_copy_is_detected_at_upgrade() {
         }
     }
 }
+
+#[test]
+fn restart_without_recorded_directories_replaces_none() {
+    let mut simulation = cluster();
+    let id = types::BrokerId(3);
+    let mut registration = (**simulation.image.broker(id).unwrap()).clone();
+    registration.log_dirs.clear();
+    simulation.apply(controller_core::Decision::atomic(
+        vec![registration.to_record().into()],
+        (),
+    ));
+    simulation.restart_cleanly(3);
+    assert!(simulation.image.directory_age(id).is_current());
+}
