@@ -127,7 +127,7 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         }],
         Finder::Test {
             target: "clusters",
-            name: "replaced_disks_lead_only",
+            name: "when_awaited_volume_returns",
         },
     ),
     (
@@ -435,7 +435,7 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         }],
         Finder::Test {
             target: "clusters",
-            name: "outdated_last_copy",
+            name: "restored_in_place_wait",
         },
     ),
     (

@@ -98,8 +98,6 @@ fn outdated_last_copy_is_reported() {
         fixture.stop_node(3);
         recover(fixture);
         assert!(fixture.strays_report(3, TOPIC).contains("older copy"));
-        fixture.create_assigned_topic("new", &[&[4]], &[]);
-        assert_eq!(fixture.strays_report(3, "new"), "");
     }
 }
 
@@ -172,6 +170,8 @@ fn copies_that_are_restored_in_place_wait() {
     fixture.start_nodes();
     fixture.run_for_secs(30);
     assert_eq!(leader(fixture), None);
+    fixture.create_assigned_topic("new", &[&[4]], &[]);
+    assert_eq!(fixture.strays_report(3, "new"), "");
 }
 
 #[test]
