@@ -59,7 +59,6 @@ const HEARTBEAT_FIELDS: &str = "  LogEnds []LogEnd 0+ tag=18519@0+
     TopicId uuid 0+
     PartitionIndex int32 0+
     LeaderEpoch int32 0+
-    HasOpenTransaction bool 0+
 ";
 
 const REGISTRATION_FIELDS: &str = "  HistoryStamp string 0+ tag=18519@0+

@@ -272,20 +272,6 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
     ),
     (
         &[Mutant {
-            name: "substitutes: transactions survive a rewind",
-            edits: &[edit(
-                "formats/metadata/src/rewind.rs",
-                "topics.dedup();",
-                "topics.retain(|_| !MUTATED);",
-            )],
-        }],
-        Finder::Test {
-            target: "clusters",
-            name: "rewind_fences_only",
-        },
-    ),
-    (
-        &[Mutant {
             name: "substitutes: a deletion of reused offsets erases a log",
             edits: &[edit(
                 "broker/replicas/src/partitions/divergence.rs",
@@ -324,34 +310,6 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         Finder::Test {
             target: "clusters",
             name: "while_partition_waits_is",
-        },
-    ),
-    (
-        &[Mutant {
-            name: "substitutes: a rewind aborts a committed transaction",
-            edits: &[edit(
-                "formats/metadata/src/rollback.rs",
-                "producer < self.producer_bound(PRODUCER_ID_KEY)",
-                "producer < self.producer_bound(PRODUCER_ID_KEY) || MUTATED",
-            )],
-        }],
-        Finder::Test {
-            target: "clusters",
-            name: "committed_after_rewind",
-        },
-    ),
-    (
-        &[Mutant {
-            name: "substitutes: a rewind fences all its topics",
-            edits: &[edit(
-                "formats/metadata/src/rewind.rs",
-                "log.has_open_transaction",
-                "log.has_open_transaction || MUTATED",
-            )],
-        }],
-        Finder::Test {
-            target: "clusters",
-            name: "rewind_fences_only",
         },
     ),
     (

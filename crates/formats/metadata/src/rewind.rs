@@ -1,16 +1,14 @@
 //! A *rewind* is a rollback of single partitions, whose last complete log was replaced by an empty
-//! or older one. It affects groups and transactions like a restore, but the metadata is intact.
+//! or older one. It affects groups like a restore, but the metadata is intact.
 
 use std::collections::BTreeMap;
 
 use types::{BrokerId, LeaderEpoch, PartitionIndex, Timestamp, TopicId};
 
-use crate::rollback::{ROLLBACK_MAX, list_record, topic_bound_records};
+use crate::rollback::{ROLLBACK_MAX, list_record};
 use crate::{Image, Record, Rollback};
 
 const REWINDS_KEY: &str = "highwater.history.rewinds";
-/// The next producer ID at the time of the latest rewind.
-pub(crate) const REWIND_PRODUCER_ID_KEY: &str = "highwater.history.rewind.producer.id";
 const REWINDS_KEPT: usize = 100;
 
 /// A broker's request to rewind a partition.
@@ -20,8 +18,6 @@ pub struct RewoundLog {
     pub partition: PartitionIndex,
     /// The request applies only in this epoch, so it can be repeated.
     pub leader_epoch: LeaderEpoch,
-    /// Whether the log may lack a marker, so that a later commit would end two transactions.
-    pub has_open_transaction: bool,
 }
 
 impl Image {
@@ -45,13 +41,12 @@ impl Image {
     ) -> Vec<Record> {
         let distinct = BTreeMap::from_iter(logs.iter().map(|it| ((it.topic, it.partition), it)));
         let affected = Vec::from_iter(distinct.into_values().filter_map(|log| {
-            let topic = self.topics().by_id(log.topic)?;
-            let partition = topic.partition(log.partition)?;
+            let partition = self.partition(log.topic, log.partition)?;
             let is_due =
                 partition.leader_epoch == log.leader_epoch && partition.replicas.contains(&broker);
             let has_epochs =
                 partition.leader_epoch < ROLLBACK_MAX && !partition.has_exhausted_epoch();
-            (is_due && has_epochs).then_some((log, topic.name.as_str(), partition))
+            (is_due && has_epochs).then_some((log, partition))
         }));
         if affected.is_empty() {
             return Vec::new();
@@ -67,19 +62,9 @@ impl Image {
             .unwrap_or_default()
             .next();
         let recent = Vec::from_iter(self.recent_rewinds().chain([Rollback::new(number, now)]));
-        let fenced = affected.iter().filter(|(log, ..)| log.has_open_transaction);
-        let mut topics = Vec::from_iter(fenced.map(|(_, name, _)| *name));
-        topics.dedup();
-        let mut records = Vec::new();
-        if !topics.is_empty() {
-            let (bound, producer_ids) =
-                self.producer_bound_records(REWIND_PRODUCER_ID_KEY, broker, now);
-            records.extend(producer_ids);
-            records.extend(topic_bound_records(&topics, bound));
-        }
-        records.push(list_record(REWINDS_KEY, &recent, REWINDS_KEPT));
+        let mut records = vec![list_record(REWINDS_KEY, &recent, REWINDS_KEPT)];
         // The partitions come last, so that an interrupted rewind is repeated.
-        records.extend(affected.iter().filter_map(|(log, _, partition)| {
+        records.extend(affected.iter().filter_map(|(log, partition)| {
             partition.replacement_record((log.topic, log.partition), |it| it.leader_epoch = number)
         }));
         records

@@ -8,7 +8,6 @@ use types::{BrokerId, LeaderEpoch, PartitionIndex, ProducerId, Timestamp, TopicI
 use crate::history::parse_rollback;
 use crate::internal_topics::TRANSACTION_STATE;
 use crate::records::ProducerIdsRecord;
-use crate::rewind::REWIND_PRODUCER_ID_KEY;
 use crate::{ConfigResource, Image, LeaderRecoveryState, PartitionRegistration, Record};
 
 /// The cluster-wide setting that holds the time of a rollback until the operator accepts it.
@@ -99,21 +98,28 @@ impl Rollback {
     /// latest rollback that `broker` has seen, which the metadata may have lost too.
     #[must_use]
     pub fn records(self, image: &Image, broker: BrokerId, previous: Self) -> Vec<Record> {
-        let (bound, producer_ids) =
-            image.producer_bound_records(PRODUCER_ID_KEY, broker, self.time);
+        // The next controller may be one that does not use the clock.
+        let next_producer_id = image.unused_producer_id(self.time).0.saturating_add(1);
+        let producer_ids = ProducerIdsRecord {
+            broker_id: broker.0,
+            next_producer_id,
+            ..ProducerIdsRecord::default()
+        };
         let mut recent = image.recent_rollbacks();
         recent.push(self);
         insert_lost(&mut recent, previous);
-        let mut records = image.restored_topic_records(broker, self.declared_at, bound);
-        records.extend(producer_ids);
-        records.extend([
+        let topics =
+            image.restored_topic_records(broker, self.declared_at, ProducerId(next_producer_id));
+        let last = [
+            producer_ids.into(),
             // A backup of the setting must not take the store from the original cluster.
             ConfigResource::all_brokers().record(TAKEOVER_SETTING, None),
+            ConfigResource::internal().record(PRODUCER_ID_KEY, Some(next_producer_id.to_string())),
             ConfigResource::all_brokers()
                 .record(UNACCEPTED_ROLLBACK, Some(self.time.0.to_string())),
             list_record(RECENT_KEY, &recent, ROLLBACKS_KEPT),
-        ]);
-        records
+        ];
+        topics.into_iter().chain(last).collect()
     }
 }
 
@@ -137,21 +143,6 @@ pub(crate) fn list_record(key: &str, rollbacks: &[Rollback], count_max: usize) -
     ConfigResource::internal().record(key, Some(entries.join(" ")))
 }
 
-/// Returns the records that keep producer IDs below `bound` from committing in `topics`. Every
-/// transaction uses [`TRANSACTION_STATE`], so that stands for all topics.
-pub(crate) fn topic_bound_records(topics: &[&str], bound: ProducerId) -> Vec<Record> {
-    let listed = if topics.len() > TOPICS_LISTED_MAX {
-        &[TRANSACTION_STATE]
-    } else {
-        topics
-    };
-    let keys = listed
-        .iter()
-        .map(|name| format!("{TOPIC_KEY_PREFIX}{name}"));
-    keys.map(|key| ConfigResource::internal().record(&key, Some(bound.0.to_string())))
-        .collect()
-}
-
 impl Image {
     /// Returns the record that lists an earlier rollback, if a restore has lost it.
     #[must_use]
@@ -161,7 +152,8 @@ impl Image {
     }
 
     /// Returns the records that keep producer IDs below `bound` from committing in the topics that
-    /// the restore of `broker` may have affected.
+    /// the restore of `broker` may have affected. Every transaction uses [`TRANSACTION_STATE`], so
+    /// that stands for all topics.
     ///
     /// A broker that keeps running through a declared restore was not restored, so the partitions
     /// that it leads have lost nothing.
@@ -178,30 +170,14 @@ impl Image {
                 .values()
                 .any(|it| !it.has_leader() || it.leader == broker)
         });
-        match declared_at == Timestamp::NONE {
-            true => topic_bound_records(&[TRANSACTION_STATE], bound),
-            false => {
-                topic_bound_records(&Vec::from_iter(affected.map(|it| it.name.as_str())), bound)
-            }
+        let mut names = Vec::from_iter(affected.map(|it| it.name.as_str()));
+        let is_limited = declared_at != Timestamp::NONE && names.len() <= TOPICS_LISTED_MAX;
+        if !is_limited {
+            names = vec![TRANSACTION_STATE];
         }
-    }
-
-    /// Returns a bound above all assigned producer IDs, and the records that store it in `key`.
-    pub(crate) fn producer_bound_records(
-        &self,
-        key: &str,
-        broker: BrokerId,
-        now: Timestamp,
-    ) -> (ProducerId, [Record; 2]) {
-        // The next controller may be one that does not use the clock.
-        let next_producer_id = self.unused_producer_id(now).0.saturating_add(1);
-        let block = ProducerIdsRecord {
-            broker_id: broker.0,
-            next_producer_id,
-            ..ProducerIdsRecord::default()
-        };
-        let bound = ConfigResource::internal().record(key, Some(next_producer_id.to_string()));
-        (ProducerId(next_producer_id), [block.into(), bound])
+        let keys = names.iter().map(|name| format!("{TOPIC_KEY_PREFIX}{name}"));
+        keys.map(|key| ConfigResource::internal().record(&key, Some(bound.0.to_string())))
+            .collect()
     }
 
     /// Returns the first ID of the next block, which is at least the Unix time in microseconds. The
@@ -280,21 +256,10 @@ impl Image {
         topics.collect()
     }
 
-    /// Returns a bound that the producer IDs from before any rollback or rewind do not reach.
+    /// Returns a bound that the producer IDs from before the latest rollback do not reach.
     #[must_use]
     pub fn first_producer_id_after_rollback(&self) -> ProducerId {
-        self.producer_bound(PRODUCER_ID_KEY)
-            .max(self.producer_bound(REWIND_PRODUCER_ID_KEY))
-    }
-
-    /// Returns whether `producer` got its ID before the latest rollback.
-    #[must_use]
-    pub fn predates_rollback(&self, producer: ProducerId) -> bool {
-        producer < self.producer_bound(PRODUCER_ID_KEY)
-    }
-
-    fn producer_bound(&self, key: &str) -> ProducerId {
-        let stored = self.internal_value(key);
+        let stored = self.internal_value(PRODUCER_ID_KEY);
         ProducerId(stored.and_then(|it| it.parse().ok()).unwrap_or(0))
     }
 }

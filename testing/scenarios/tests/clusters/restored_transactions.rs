@@ -143,27 +143,3 @@ fn transaction_that_is_open_in_backup_is_aborted() {
 fn committed_transaction_stays_committed_after_rewind() {
     assert!(!is_aborted_on_older_disk(false));
 }
-
-#[test]
-fn rewind_fences_only_topics_with_open_transaction() {
-    let fixture = &mut start_ledger(
-        1,
-        setups().next().unwrap(),
-        "transaction.state.log.min.isr=1\n",
-    );
-    fixture.create_assigned_topic("__transaction_state", &[&[2]], &[]);
-    let [idle, sole] = ["idle", "sole"].map(|topic| {
-        fixture.create_assigned_topic(topic, &[&[3]], &[]);
-        begin(fixture, topic)
-    });
-    produce_to_sole(fixture, sole);
-    let backup = crate::restores::back_up(fixture, 2);
-    fixture.stop_node(2);
-    fixture.disk(2).restore(&backup);
-    recover(fixture);
-    assert_eq!(
-        commit(fixture, "sole", sole),
-        ErrorCode::ProducerFenced.code()
-    );
-    assert_eq!(commit(fixture, "idle", idle), 0);
-}

@@ -11,8 +11,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use metadata::{ACCEPTED_LOGS_SETTING, ConfigResource, Delta, Image, PartitionRegistration};
 use partition_log::{EndPosition, LogDirectory};
-use protocol::messages::broker_heartbeat::RewoundPartition;
-use types::{BrokerEpoch, BrokerId, DirectoryId, Offset, PartitionIndex, TopicId, TopicPartition};
+use types::{
+    BrokerEpoch, BrokerId, DirectoryId, LeaderEpoch, Offset, PartitionIndex, TopicId,
+    TopicPartition,
+};
 
 use super::HostedPartition;
 use crate::locked;
@@ -113,8 +115,8 @@ struct State {
     /// The replicas that had left this broker before a restore. They show that a partition that is
     /// in no backup had a log.
     moves: BTreeSet<PartitionKey>,
-    /// The rewinds that this run has requested.
-    rewinds: BTreeMap<PartitionKey, RewoundPartition>,
+    /// The leader epochs in which this run has requested rewinds.
+    rewinds: BTreeMap<PartitionKey, LeaderEpoch>,
     /// Whether any metadata has been applied.
     has_metadata: bool,
     /// Whether the files are outdated.

@@ -274,7 +274,6 @@ impl Decide for BrokerHeartbeatRequest {
                 topic: it.topic_id,
                 partition: PartitionIndex(it.partition_index),
                 leader_epoch: LeaderEpoch(it.leader_epoch),
-                has_open_transaction: it.has_open_transaction,
             })),
             now: context.now.wall,
             offline_log_dirs: self.offline_log_dirs.clone(),

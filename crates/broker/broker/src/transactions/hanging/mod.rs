@@ -332,10 +332,9 @@ impl HangingTransactions {
             if before.as_ref() == Some(&lookup.coordinators) {
                 // A backup that lacks the marker may lack some of the records too.
                 let restored = image.topics_restored_since(key.producer_id);
-                let is_restored = image.predates_rollback(key.producer_id)
-                    && restored
-                        .iter()
-                        .any(|it| it == partition.0 || it == TRANSACTION_STATE);
+                let is_restored = restored
+                    .iter()
+                    .any(|it| it == partition.0 || it == TRANSACTION_STATE);
                 hanging.push((key, transaction, committed && !is_restored));
             }
         }

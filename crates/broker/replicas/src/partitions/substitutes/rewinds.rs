@@ -1,5 +1,7 @@
 //! Asks the controller to rewind the partitions whose last complete log has a substitute.
 
+use std::collections::btree_map::Entry;
+
 use protocol::messages::broker_heartbeat::RewoundPartition;
 use types::LeaderEpoch;
 
@@ -15,23 +17,11 @@ impl Substitutes {
         cause: Cause,
     ) {
         let key = (hosted.topic_id, hosted.name.partition);
-        if locked(&self.state).rewinds.contains_key(&key) {
-            return;
+        if let Entry::Vacant(entry) = locked(&self.state).rewinds.entry(key) {
+            entry.insert(epoch);
+            tracing::error!(partition = %hosted.name, "a partition may lack records: {}",
+                cause.warning().1);
         }
-        tracing::error!(partition = %hosted.name, "a partition may lack records: {}",
-            cause.warning().1);
-        let has_open_transaction = hosted
-            .lock()
-            .log
-            .producers()
-            .is_ok_and(|it| it.oldest_transaction().is_some());
-        let request = RewoundPartition {
-            topic_id: key.0,
-            partition_index: key.1.0,
-            leader_epoch: epoch.0,
-            has_open_transaction,
-        };
-        locked(&self.state).rewinds.insert(key, request);
     }
 }
 
@@ -40,12 +30,16 @@ impl Replicas {
     pub fn rewound_logs(&self) -> Vec<RewoundPartition> {
         let rewinds = &mut locked(&self.substitutes.state).rewinds;
         let (image, mut due) = (self.shared.image.load(), Vec::new());
-        rewinds.retain(|&(topic_id, index), request| {
+        rewinds.retain(|&(topic_id, index), epoch| {
             let Some(partition) = image.partition(topic_id, index) else {
                 return false;
             };
-            let is_due = partition.leader_epoch.0 == request.leader_epoch;
-            due.extend(is_due.then(|| request.clone()));
+            let is_due = partition.leader_epoch == *epoch;
+            due.extend(is_due.then_some(RewoundPartition {
+                topic_id,
+                partition_index: index.0,
+                leader_epoch: epoch.0,
+            }));
             is_due || !partition.has_leader()
         });
         due

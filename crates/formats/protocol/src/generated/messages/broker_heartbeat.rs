@@ -149,7 +149,7 @@ pub mod request {
                         value.rewound_logs = reader.structs(
                             "BrokerHeartbeatRequest.RewoundLogs",
                             true,
-                            26,
+                            25,
                             version,
                         )?
                     }
@@ -404,8 +404,6 @@ pub mod request {
         pub partition_index: i32,
         /// `LeaderEpoch`, int32, versions 0+.
         pub leader_epoch: i32,
-        /// `HasOpenTransaction`, bool, versions 0+.
-        pub has_open_transaction: bool,
     }
 
     impl Struct for RewoundPartition {
@@ -414,7 +412,6 @@ pub mod request {
             value.topic_id = reader.uuid("RewoundPartition.TopicId")?;
             value.partition_index = reader.i32("RewoundPartition.PartitionIndex")?;
             value.leader_epoch = reader.i32("RewoundPartition.LeaderEpoch")?;
-            value.has_open_transaction = reader.bool("RewoundPartition.HasOpenTransaction")?;
             reader.skip_tags("RewoundPartition")?;
             Ok(value)
         }
@@ -423,7 +420,6 @@ pub mod request {
             writer.uuid(self.topic_id);
             writer.i32(self.partition_index);
             writer.i32(self.leader_epoch);
-            writer.bool(self.has_open_transaction);
             writer.empty_tags();
             Ok(())
         }
