@@ -173,7 +173,7 @@ fn log_that_moves_to_retired_directory_ignores_its_checkpoints() {
 fn missing_log_is_reported_until_it_is_accepted() {
     for (directories, warning) in [("/b,/c", "mount it"), ("/data,/b", "without the files")] {
         let fixture = &mut start_sole_replica();
-        fixture.accept_logs(1);
+        fixture.set_cluster_default("highwater.logs.accepted", "1");
         restart_with(fixture, directories, |it| {
             it.disk(1)
                 .remove_dir_all(format!("/data/{TOPIC}-0").as_ref())
