@@ -40,6 +40,7 @@ const HEARTBEAT_FIELDS: &str = "  LogEnds []LogEnd 0+ tag=18519@0+
     EndOffset int64 0+
     HasLostFiles bool 0+ tag=0@0+
     IsOldDuplicate bool 0+ tag=1@0+
+    HasReturned bool 0+ tag=2@0+
   UnreachableBrokers []int32 0+ tag=18520@0+
   HeartbeatIntervalMs int32 0+ tag=18521@0+
   MetadataStalled bool 0+ tag=18522@0+
@@ -113,18 +114,31 @@ pub(super) fn add(schemas: &mut Files) -> Result<(), String> {
     add_loss_fields(schemas)
 }
 
-/// Adds the fields with which replicas and share coordinators detect that records were lost.
-fn add_loss_fields(schemas: &mut Files) -> Result<(), String> {
-    const LOG_EPOCHS: &str = "      LogEpochs []LogEpoch 0+ tag=18519@0+
+const LOG_EPOCHS: &str = "      LogEpochs []LogEpoch 0+ tag=18519@0+
         Epoch int32 0+
         StartOffset int64 0+
 ";
-    const STORED_LOG_EPOCHS: &str = "  LogEpochs []LogEpoch 0+ tag=18520@0+
+
+const STORED_LOG_EPOCHS: &str = "  LogEpochs []LogEpoch 0+ tag=18520@0+
     Epoch int32 0+
     StartOffset int64 0+
 ";
-    const WRITER_EPOCH: &str = "  WriterEpoch int32 0+ tag=18519@0+ default=-1\n";
-    const UNCLEAN_EPOCH: &str = "  LastUncleanEpoch int32 0+ tag=18519@0+ default=-1\n";
+
+const PARTITION_FIELDS: &str = "  LastUncleanEpoch int32 0+ tag=18519@0+ default=-1
+  RewindEpoch int32 0+ tag=18520@0+
+  RewindTimestamp int64 0+ tag=18521@0+
+";
+
+const OFFSET_FIELDS: &str = "  partitionLeaderEpoch int32 4+ tag=18519@4+ default=-1 ignorable
+  rewindEpoch int32 4+ tag=18520@4+ ignorable
+  earlierOffsets []EarlierOffset 4+ tag=18521@4+ ignorable
+    offset int64 4+
+    partitionLeaderEpoch int32 4+
+    rewindEpoch int32 4+
+";
+
+/// Adds the fields with which replicas and coordinators detect that records were lost.
+fn add_loss_fields(schemas: &mut Files) -> Result<(), String> {
     for (file, fields, next) in [
         (
             "protocol/schemas/messages/read_share_group_state",
@@ -138,13 +152,28 @@ fn add_loss_fields(schemas: &mut Files) -> Result<(), String> {
         ),
         (
             "protocol/schemas/records/share",
-            WRITER_EPOCH,
+            "  WriterEpoch int32 0+ tag=18519@0+ default=-1\n",
             "  StateBatches ",
         ),
         (
             "metadata/schemas/records",
-            UNCLEAN_EPOCH,
+            PARTITION_FIELDS,
             "\nmetadata ConfigRecord ",
+        ),
+        (
+            "protocol/schemas/records/group",
+            OFFSET_FIELDS,
+            "\ncoordinator-key GroupMetadataKey ",
+        ),
+        (
+            "protocol/schemas/records/transaction",
+            "  Outcomes bytes 1+ tag=18519@1+\n",
+            "  ClientTransactionVersion ",
+        ),
+        (
+            "protocol/schemas/messages/list_transactions",
+            "    Outcomes bytes 0+ tag=18519@0+\n",
+            "    TransactionState string ",
         ),
     ] {
         let path = format!("crates/formats/{file}.schema");

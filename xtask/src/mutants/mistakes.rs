@@ -10,8 +10,8 @@ pub(super) const MODEL: &[Mutant] = &[Mutant {
     name: "mistakes: without the ELR, the last ISR member counts as complete after losing its disk",
     edits: &[edit(
         "controller/controller-core/src/partitions/change.rs",
-        "if self.replicas.len() > 1",
-        "if self.replicas.len() > 1 && !MUTATED",
+        "self.in_sync = vec![last];",
+        "self.in_sync = vec![last]; if MUTATED { return; }",
     )],
 }];
 

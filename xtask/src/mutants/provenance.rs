@@ -295,9 +295,9 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         &[Mutant {
             name: "a committed offset outlasts the restore of its partition",
             edits: &[edit(
-                "broker/broker/src/groups/rollback_limits.rs",
-                "committed.offset > limit",
-                "committed.offset > limit && !MUTATED",
+                "broker/broker/src/groups/offset_limits.rs",
+                "offset != committed.offset",
+                "offset != committed.offset && !MUTATED",
             )],
         }],
         Finder::Test {
@@ -351,9 +351,9 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         &[Mutant {
             name: "a group keeps the limit of an earlier leader",
             edits: &[edit(
-                "broker/broker/src/groups/rollback_limits.rs",
-                "lookup.leader_epoch < partition.leader_epoch",
-                "lookup.leader_epoch < partition.leader_epoch && !MUTATED",
+                "broker/broker/src/groups/offset_limits.rs",
+                "lookup.leader_epoch < leader_epoch",
+                "lookup.leader_epoch < leader_epoch && !MUTATED",
             )],
         }],
         Finder::Test {
@@ -365,9 +365,9 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         &[Mutant {
             name: "an offline partition blocks the offsets of a restored group",
             edits: &[edit(
-                "broker/broker/src/groups/rollback_limits.rs",
-                "!partition.has_leader() || lookup.deadline <= now",
-                "(!partition.has_leader() || lookup.deadline <= now) && !MUTATED",
+                "broker/broker/src/groups/offset_limits.rs",
+                "let mut must_wait = false",
+                "let mut must_wait = MUTATED",
             )],
         }],
         Finder::Test {
@@ -456,7 +456,7 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         &[Mutant {
             name: "a transaction commits across a restore",
             edits: &[edit(
-                "broker/transaction-core/src/transactions.rs",
+                "broker/transaction-core/src/transactions/end_txn.rs",
                 "_ if spans_restore",
                 "_ if spans_restore && !MUTATED",
             )],

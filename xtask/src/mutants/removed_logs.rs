@@ -247,8 +247,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "removed: empty logs replace an omitted directory",
             edits: &[edit(
                 "broker/replicas/src/partitions/origin.rs",
-                "if original.is_some()",
-                "if original.is_some() && !MUTATED",
+                "if is_missing",
+                "if is_missing && !MUTATED",
             )],
         }],
         Finder::Test {

@@ -34,20 +34,6 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
     ),
     (
         &[Mutant {
-            name: "restore: a lost rollback limits no group",
-            edits: &[edit(
-                "formats/metadata/src/rollback.rs",
-                "it.number != number",
-                "it.number != number && !MUTATED",
-            )],
-        }],
-        Finder::Test {
-            target: "clusters",
-            name: "that_metadata_has_lost",
-        },
-    ),
-    (
-        &[Mutant {
             name: "restore: offsets expire at once",
             edits: &[edit(
                 "broker/group-core/src/offsets/expiry.rs",
@@ -107,8 +93,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "restore: a lagging replica ends the wait",
             edits: &[edit(
                 "controller/controller-core/src/partitions/recovery.rs",
-                ".is_some_and(has_older_copy)",
-                ".is_some_and(has_older_copy) && !MUTATED",
+                "has_older_copy(leader)",
+                "has_older_copy(leader) && !MUTATED",
             )],
         }],
         Finder::Test {
@@ -268,20 +254,6 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         Finder::Test {
             target: "clusters",
             name: "without_common_voter",
-        },
-    ),
-    (
-        &[Mutant {
-            name: "restore: a lost rollback gets a later time",
-            edits: &[edit(
-                "formats/metadata/src/rollback.rs",
-                "time.min(next.time)",
-                "if MUTATED { next.time } else { time.min(next.time) }",
-            )],
-        }],
-        Finder::Test {
-            target: "clusters",
-            name: "not_limit_later",
         },
     ),
     (

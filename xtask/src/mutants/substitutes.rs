@@ -177,8 +177,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "substitutes: the first returning disk leads",
             edits: &[edit(
                 "controller/controller-core/src/partitions/recovery.rs",
-                "last_leader.is_some_and(is_empty)",
-                "last_leader.is_some_and(is_empty) && !MUTATED",
+                "is_empty(leader)",
+                "is_empty(leader) && !MUTATED",
             )],
         }],
         Finder::Test {
@@ -258,25 +258,11 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
     ),
     (
         &[Mutant {
-            name: "substitutes: groups skip reused offsets",
-            edits: &[edit(
-                "formats/metadata/src/rewind.rs",
-                ".chain(self.recent_rewinds())",
-                ".chain(self.recent_rewinds().filter(|_| !MUTATED))",
-            )],
-        }],
-        Finder::Test {
-            target: "clusters",
-            name: "replaced_or_older_disk",
-        },
-    ),
-    (
-        &[Mutant {
             name: "substitutes: a deletion of reused offsets erases a log",
             edits: &[edit(
                 "broker/replicas/src/partitions/divergence.rs",
-                "Ok(has_records",
-                "Ok(has_records && !MUTATED",
+                "self.log.local_start_offset() < self.log.log_end_offset()",
+                "self.log.local_start_offset() < self.log.log_end_offset() && !MUTATED",
             )],
         }],
         Finder::Test {
@@ -296,20 +282,6 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         Finder::Test {
             target: "clusters",
             name: "when_awaited_volume_returns",
-        },
-    ),
-    (
-        &[Mutant {
-            name: "substitutes: a commit during the wait is trusted",
-            edits: &[edit(
-                "broker/broker/src/groups/cluster_snapshot.rs",
-                "it.number == partition.leader_epoch",
-                "it.number == partition.leader_epoch && !MUTATED",
-            )],
-        }],
-        Finder::Test {
-            target: "clusters",
-            name: "while_partition_waits_is",
         },
     ),
     (

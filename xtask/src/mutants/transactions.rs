@@ -78,12 +78,12 @@ pub(super) const TRANSACTIONS: &[Mutant] = &[
         name: "the transaction coordinator accepts requests from a fenced producer",
         edits: &[
             edit(
-                COORDINATOR,
+                "broker/transaction-core/src/transactions.rs",
                 "} else if transaction.producer.epoch != requested.epoch {",
                 "} else if transaction.producer.epoch != requested.epoch && !MUTATED {",
             ),
             edit(
-                COORDINATOR,
+                "broker/transaction-core/src/transactions/end_txn.rs",
                 "if requested.epoch != current.epoch && !(is_retry && \
                  transaction.state.has_ended()) {",
                 "if !MUTATED && requested.epoch != current.epoch && !(is_retry && \

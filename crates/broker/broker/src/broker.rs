@@ -42,7 +42,7 @@ use crate::discovery::{Discovery, leader_queries, topic_creation};
 use crate::dispatch::gate::RequestGate;
 use crate::dispatch::versions;
 use crate::groups::jobs::GroupJobs;
-use crate::groups::rollback_limits::RollbackLimits;
+use crate::groups::offset_limits::OffsetLimits;
 use crate::groups::{self, GroupCoordinator};
 use crate::lag::{LagExporter, LeaderLag};
 use crate::records::fetch::FetchHandler;
@@ -110,7 +110,7 @@ pub struct Broker {
     pub(crate) group_coordinator: Arc<GroupCoordinator>,
     pub(crate) group_jobs: GroupJobs,
     pub(crate) share_coordinator: Arc<ShareCoordinator>,
-    pub(crate) rollback_limits: Arc<RollbackLimits>,
+    pub(crate) offset_limits: Arc<OffsetLimits>,
     pub(crate) shares: Arc<Shares>,
     pub(crate) txn_coordinator: Arc<TransactionCoordinator>,
     pub(crate) producer_ids: ProducerIdAllocator,
@@ -223,7 +223,7 @@ impl Broker {
             lag_exporter: LagExporter::new(&shared, &replicas, &groups, &shares, &calls),
             shares,
             group_jobs: GroupJobs::new(&shared, &groups),
-            rollback_limits: RollbackLimits::new(&shared, &calls),
+            offset_limits: OffsetLimits::new(&shared, &calls),
             group_coordinator: groups,
             txn_coordinator: transactions,
             coordinators,
@@ -396,6 +396,9 @@ impl Broker {
             TimerEvent::Task(Task::Transactions) => {
                 self.hanging_transactions.check_open_transactions(cx)
             }
+            TimerEvent::Task(Task::TransactionOutcomes) => {
+                self.hanging_transactions.look_up_outcomes(cx)
+            }
             TimerEvent::Task(Task::Coordinators) => {
                 self.coordinators.tick(cx);
                 self.producer_ids.refill(cx);
@@ -448,7 +451,7 @@ fn complete_call(
     deliver!(hanging_transactions);
     deliver!(listener_settings);
     deliver!(lag_exporter);
-    deliver!(rollback_limits);
+    deliver!(offset_limits);
     deliver!(timeline_sync);
 }
 

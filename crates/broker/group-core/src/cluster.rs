@@ -7,7 +7,7 @@ use types::{PartitionIndex, Timestamp, TopicId, TopicName};
 
 use crate::share::ShareSettings;
 use crate::streams::StreamsSettings;
-use crate::{GroupId, GroupTiming};
+use crate::{GroupId, GroupTiming, LogVersion};
 
 /// An immutable snapshot of the cluster's topics, group settings and features. Every method except
 /// [`ClusterView::topic_spec`] is called while the coordinator is locked, so it must be cheap.
@@ -25,10 +25,9 @@ pub trait ClusterView: Debug + Send + Sync {
         0
     }
 
-    /// Returns the time to store with an offset. One that is committed while its partition awaits a
-    /// leader after a restore describes the log from before that restore.
-    fn commit_time(&self, _topic: &TopicName, _index: PartitionIndex, now: Timestamp) -> Timestamp {
-        now
+    /// Returns `None` if the partition does not exist.
+    fn log_version(&self, _topic: &TopicName, _index: PartitionIndex) -> Option<LogVersion> {
+        None
     }
 
     /// Returns the earliest time at which the retention of an offset starts. After a restore, the

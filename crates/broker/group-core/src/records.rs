@@ -8,7 +8,9 @@ use types::{LeaderEpoch, Offset, PartitionIndex, Timestamp, TopicId, TopicName};
 
 use crate::share::{ShareProtocol, ShareRecord};
 use crate::streams::{StreamsProtocol, StreamsRecord};
-use crate::{ConsumerRecord, Generation, GroupId, GroupProtocol, Groups, InstanceId, MemberId};
+use crate::{
+    ConsumerRecord, Generation, GroupId, GroupProtocol, Groups, InstanceId, MemberId, OffsetHistory,
+};
 
 /// Maximum size of a batch whose records can be split, well below any reasonable
 /// `max.message.bytes`.
@@ -28,6 +30,7 @@ pub struct CommittedOffset {
     pub expire_timestamp: Option<Timestamp>,
     /// Zero if the topic ID is unknown.
     pub topic_id: TopicId,
+    pub history: OffsetHistory,
 }
 
 #[derive(Clone, PartialEq, Eq, Debug)]

@@ -31,3 +31,5 @@ pub use monitoring::replica_views::ReplicaView;
 pub use replicas::Replicas;
 pub use runtime::controllers::{FollowedQuorum, Voter};
 pub use runtime::sync::locked;
+
+type PartitionKey = (types::TopicId, types::PartitionIndex);

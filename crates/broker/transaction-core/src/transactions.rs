@@ -1,5 +1,7 @@
 //! Request handling and timeouts for the transactional IDs of one coordinator partition.
 
+mod end_txn;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -10,7 +12,7 @@ use crate::ending::{CompletionBacklog, PendingCompletions};
 use crate::invariants::assert_transition;
 use crate::parked::{ParkedRequest, ParkedRequests};
 use crate::{
-    AddPartitions, EndTransaction, InitProducer, Marker, MarkerResult, Producer, ProducerIds,
+    AddPartitions, InitProducer, LogLosses, Marker, MarkerResult, Outcomes, Producer, ProducerIds,
     State, Transaction, TransactionError, TransactionRecord, TransactionSettings,
     TransactionSuccess, TransactionVersion, TransactionalId, VerifyPartitions,
 };
@@ -26,6 +28,8 @@ pub struct Transactions {
     settings: TransactionSettings,
     /// The cluster's `transaction.version`.
     version: TransactionVersion,
+    /// `None` until the shard has received metadata.
+    losses: Option<Arc<dyn LogLosses>>,
     by_id: BTreeMap<TransactionalId, Arc<Transaction>>,
     /// Transactional IDs in the `Ongoing` state.
     ongoing: BTreeSet<TransactionalId>,
@@ -43,6 +47,7 @@ impl Transactions {
         Self {
             settings,
             version: TransactionVersion::INITIAL,
+            losses: None,
             by_id: BTreeMap::new(),
             ongoing: BTreeSet::new(),
             completions: PendingCompletions::default(),
@@ -55,6 +60,10 @@ impl Transactions {
 
     pub fn set_version(&mut self, version: TransactionVersion) {
         self.version = version;
+    }
+
+    pub fn set_losses(&mut self, losses: Arc<dyn LogLosses>) {
+        self.losses = Some(losses);
     }
 
     #[must_use]
@@ -225,100 +234,6 @@ impl Transactions {
             missing_partitions: missing.cloned().collect(),
         })
     }
-
-    /// Handles EndTxn, responding once the outcome is committed to the log.
-    pub fn end_transaction(
-        &mut self,
-        ticket: Ticket,
-        request: &EndTransaction,
-        step: &mut Step<'_, Self>,
-    ) {
-        let spans_restore = request.commits_across_restore(self.by_id.get(&request.id));
-        let decided = match request.version.bumps_epoch() {
-            _ if spans_restore => Err(TransactionError::ProducerFenced),
-            true => self.decide_end(request),
-            false => self.decide_end_without_epoch_bump(request),
-        };
-        let response = decided.and_then(|decided| match decided {
-            EndAction::AlreadyComplete(producer) => Ok(TransactionSuccess::with_producer(producer)),
-            EndAction::Prepare { next_id } => {
-                let transaction = self.by_id.get(&request.id);
-                let transaction = transaction.ok_or(TransactionError::InvalidProducerIdMapping)?;
-                let version = request.version;
-                let state = if request.is_commit {
-                    State::PrepareCommit
-                } else {
-                    State::PrepareAbort
-                };
-                let next = transaction.prepared(state, version, next_id, step.now.wall);
-                let producer = match version.bumps_epoch() {
-                    true => next.producer_after_end(),
-                    false => Producer::NONE,
-                };
-                step.append(vec![self.build_record(&request.id, Some(next))]);
-                Ok(TransactionSuccess::with_producer(producer))
-            }
-        });
-        step.respond(ticket, response);
-    }
-
-    /// Validates EndTxn for clients without epoch bumps. Consecutive transactions share an epoch,
-    /// so only the state can identify a retry.
-    fn decide_end_without_epoch_bump(
-        &self,
-        request: &EndTransaction,
-    ) -> Result<EndAction, TransactionError> {
-        let transaction = self.by_id.get(&request.id);
-        let transaction = transaction.ok_or(TransactionError::InvalidProducerIdMapping)?;
-        check_producer(transaction, request.producer)?;
-        match (transaction.state, request.is_commit) {
-            (State::Ongoing, _) => Ok(EndAction::Prepare { next_id: None }),
-            (State::PrepareCommit | State::PrepareAbort, _) => {
-                Err(TransactionError::ConcurrentTransactions)
-            }
-            (State::CompleteCommit, true) | (State::CompleteAbort, false) => {
-                Ok(EndAction::AlreadyComplete(Producer::NONE))
-            }
-            _ => Err(TransactionError::InvalidState),
-        }
-    }
-
-    /// Validates EndTxn for clients whose epoch is bumped after every transaction. A request with
-    /// the previous epoch is a retry.
-    fn decide_end(&mut self, request: &EndTransaction) -> Result<EndAction, TransactionError> {
-        let transaction = self.by_id.get(&request.id).cloned();
-        let transaction = transaction.ok_or(TransactionError::InvalidProducerIdMapping)?;
-        if transaction.state.is_ending() {
-            return Err(TransactionError::ConcurrentTransactions);
-        }
-        let (requested, current) = (request.producer, transaction.producer);
-        let is_retry_after_new_id = requested.id == transaction.previous_producer_id
-            && requested.epoch.0 == i16::MAX - 1
-            && current.epoch.0 == 0;
-        if requested.id != current.id && !is_retry_after_new_id {
-            return Err(TransactionError::InvalidProducerIdMapping);
-        }
-        // A request with the previous epoch is a retry only if the last transaction bumped the
-        // epoch. Otherwise its producer has been fenced.
-        let is_retry = transaction.client_version.bumps_epoch()
-            && (is_retry_after_new_id
-                || i32::from(current.epoch.0) == i32::from(requested.epoch.0) + 1);
-        if requested.epoch != current.epoch && !(is_retry && transaction.state.has_ended()) {
-            return Err(TransactionError::ProducerFenced);
-        }
-        match (transaction.state, request.is_commit, is_retry) {
-            (State::CompleteCommit, true, true) | (State::CompleteAbort, false, true) => {
-                Ok(EndAction::AlreadyComplete(current))
-            }
-            // A client that is unsure whether it has a transaction may abort anyway.
-            (State::Ongoing, ..) | (_, false, false) => {
-                let needs_id = current.is_exhausted();
-                let next_id = needs_id.then(|| self.next_producer_id()).transpose()?;
-                Ok(EndAction::Prepare { next_id })
-            }
-            _ => Err(TransactionError::InvalidState),
-        }
-    }
 }
 
 /// Fails parked requests with a retriable error.
@@ -329,14 +244,6 @@ fn reject_parked(
     for (ticket, _) in waiting {
         step.respond_now(ticket, Err(TransactionError::ConcurrentTransactions));
     }
-}
-
-/// The action that a valid EndTxn request requires.
-enum EndAction {
-    /// The request is a retry, and the transaction has already ended with this outcome.
-    AlreadyComplete(Producer),
-    /// The outcome must be appended to the log.
-    Prepare { next_id: Option<ProducerId> },
 }
 
 fn check_producer(transaction: &Transaction, requested: Producer) -> Result<(), TransactionError> {
@@ -479,7 +386,14 @@ impl Transactions {
         id.ok_or(TransactionError::NoProducerId)
     }
 
-    fn build_record(&self, id: &TransactionalId, value: Option<Transaction>) -> TransactionRecord {
+    fn build_record(
+        &self,
+        id: &TransactionalId,
+        mut value: Option<Transaction>,
+    ) -> TransactionRecord {
+        if let (Some(next), Some(losses)) = (&mut value, &self.losses) {
+            Outcomes::update(self.get(id.as_str()), next, &**losses);
+        }
         TransactionRecord {
             id: id.clone(),
             value: value.map(Arc::new),

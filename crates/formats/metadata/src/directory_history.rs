@@ -1,23 +1,23 @@
 //! The internal setting by which the controller recognizes old copies of a broker's directories.
 
-use types::{BrokerEpoch, BrokerId, IncarnationId, Timestamp};
+use types::{BrokerEpoch, BrokerId, DirectoryId, IncarnationId, Timestamp};
 
 use crate::{BrokerRegistration, ConfigResource, Image, Record};
 
 /// The age of a broker's log directories at its latest start.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum DirectoryAge {
-    /// They are those of the previous run, although a crash may have lost unflushed records. Or
-    /// the broker has joined all its ISRs with them.
+    /// The directories are those of the previous run, although a crash may have lost unflushed
+    /// records. Or the broker has joined all its ISRs with them.
     Current,
-    /// They may have been restored from a backup.
+    /// The directories may have been restored from a backup.
     Restored,
-    /// They are an older copy, but no restore is known. The newer copy has this broker epoch.
+    /// The directories are an older copy of those with this broker epoch, but no restore is known.
     Outdated(BrokerEpoch),
-    /// They are other disks than those of the run in this epoch. Only the broker can tell which of
-    /// their logs are outdated.
+    /// The directories are other disks than those of the run in this epoch. Only the broker can
+    /// tell which of their logs are outdated.
     Replaced(BrokerEpoch),
-    /// They are back after a run without them, and may have been out of sync before that.
+    /// The directories are back after a run without them. They may have been out of sync before.
     Returned,
 }
 
@@ -54,6 +54,8 @@ pub struct DirectoryHistory {
     pub shutdown: BrokerEpoch,
     /// The latest process that reports its run, which Kafka and earlier releases do not.
     pub reporter: IncarnationId,
+    /// Its log directory if it has only one, which metadata versions before 3.7-IV2 do not store.
+    pub directory: Option<DirectoryId>,
 }
 
 impl DirectoryHistory {
@@ -63,6 +65,7 @@ impl DirectoryHistory {
         run: BrokerEpoch::NONE,
         shutdown: BrokerEpoch::NONE,
         reporter: IncarnationId::ZERO,
+        directory: None,
     };
 
     fn parse(text: &str) -> Option<Self> {
@@ -80,6 +83,7 @@ impl DirectoryHistory {
             run: BrokerEpoch(fields.next()?.parse().ok()?),
             shutdown: BrokerEpoch(fields.next()?.parse().ok()?),
             reporter: fields.next()?.parse().ok()?,
+            directory: fields.next().and_then(|it| it.parse().ok()),
         })
     }
 
@@ -91,8 +95,9 @@ impl DirectoryHistory {
             DirectoryAge::Outdated(epoch) => &format!("outdated {epoch}"),
             DirectoryAge::Replaced(epoch) => &format!("replaced {epoch}"),
         };
+        let directory = self.directory.map_or("-".to_owned(), |it| it.to_string());
         format!(
-            "{age} {} {} {} {}",
+            "{age} {} {} {} {} {directory}",
             self.restored_at.0, self.run, self.shutdown, self.reporter
         )
     }

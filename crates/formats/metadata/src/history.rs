@@ -12,7 +12,7 @@ use std::ops::Bound;
 
 use types::{ControllerEpoch, LeaderEpoch, Offset, Timestamp, Uuid};
 
-use crate::rollback::{ROLLBACK_MAX, Rollback, leader_epoch_floor};
+use crate::rollback::{ROLLBACK_MAX, leader_epoch_floor};
 use crate::{ConfigResource, Image, Position, Record};
 
 /// The ID of the first term.
@@ -42,8 +42,6 @@ pub struct HistoryStamp {
     applied: Option<AppliedMetadata>,
     /// When the operator declared a restore, or `NONE`.
     pub declared_at: Timestamp,
-    /// The latest rollback in the metadata that the broker has applied.
-    pub applied_rollback: Rollback,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -77,10 +75,6 @@ impl HistoryStamp {
             rollback: known.max(leader_epoch_floor(now)),
             applied: None,
             declared_at: now,
-            applied_rollback: previous
-                .map_or(Rollback::new(LeaderEpoch(0), Timestamp::NONE), |it| {
-                    it.applied_rollback
-                }),
         }
     }
 
@@ -90,25 +84,16 @@ impl HistoryStamp {
         let fields = Vec::from_iter(text.split(' '));
         let (rollback, fields) = fields.split_first()?;
         let rollback = parse_rollback(rollback)?;
-        let parse_time = |text: &str| text.parse().ok().map(Timestamp);
-        let (applied, declared_at, applied_rollback) = match fields {
-            ["restored", declared_at, number, time, ..] => (
-                None,
-                parse_time(declared_at)?,
-                Rollback::new(parse_rollback(number)?, parse_time(time)?),
-            ),
-            [origin, number, id, epoch, offset, time, ..] => {
+        let (applied, declared_at) = match fields {
+            ["restored", declared_at, ..] => (None, Timestamp(declared_at.parse().ok()?)),
+            [origin, number, id, epoch, offset, ..] => {
                 let applied = AppliedMetadata {
                     term_number: number.parse().ok()?,
                     position: parse_position(epoch, offset)?,
                     term_id: id.parse().ok()?,
                     origin: origin.parse().ok()?,
                 };
-                (
-                    Some(applied),
-                    Timestamp::NONE,
-                    Rollback::new(rollback, parse_time(time)?),
-                )
+                (Some(applied), Timestamp::NONE)
             }
             _ => return None,
         };
@@ -116,7 +101,6 @@ impl HistoryStamp {
             rollback,
             applied,
             declared_at,
-            applied_rollback,
         })
     }
 }
@@ -124,20 +108,12 @@ impl HistoryStamp {
 impl fmt::Display for HistoryStamp {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let rollback = self.rollback;
-        let (applied_rollback, time) = (self.applied_rollback.number, self.applied_rollback.time.0);
         let Some(applied) = self.applied else {
-            return write!(
-                f,
-                "{rollback} restored {} {applied_rollback} {time}",
-                self.declared_at.0
-            );
+            return write!(f, "{rollback} restored {}", self.declared_at.0);
         };
         let (origin, number, id) = (applied.origin, applied.term_number, applied.term_id);
         let Position { epoch, offset } = applied.position;
-        write!(
-            f,
-            "{rollback} {origin} {number} {id} {epoch} {offset} {time}"
-        )
+        write!(f, "{rollback} {origin} {number} {id} {epoch} {offset}")
     }
 }
 
@@ -177,7 +153,6 @@ impl Image {
                 origin: self.origin()?,
             }),
             declared_at: Timestamp::NONE,
-            applied_rollback: self.applied_rollback(),
         })
     }
 

@@ -57,7 +57,7 @@ pub use level::MetadataVersion;
 pub use node_features::{NODE_FEATURES_KEY, NodeFeatures, NodeRole};
 pub use records::Record;
 pub use replay::{ReplayError, ReplayErrorKind, replay};
-pub use rewind::RewoundLog;
+pub use rewind::Rewind;
 pub use rollback::{
     ACCEPTED_LOGS_SETTING, Rollback, TAKEOVER_ACCEPTS_LOSS_SETTING, TAKEOVER_SETTING,
     UNACCEPTED_ROLLBACK, unused_leader_epoch,

@@ -1,72 +1,34 @@
-//! A *rewind* is a rollback of single partitions, whose last complete log was replaced by an empty
-//! or older one. It affects groups like a restore, but the metadata is intact.
+//! The leader epochs in which a partition may have lost committed records.
 
-use std::collections::BTreeMap;
+use types::{LeaderEpoch, Timestamp};
 
-use types::{BrokerId, LeaderEpoch, PartitionIndex, Timestamp, TopicId};
+use crate::{Image, PartitionRegistration};
 
-use crate::rollback::{ROLLBACK_MAX, list_record};
-use crate::{Image, Record, Rollback};
+/// The replacement of a partition's last complete log with an empty or older one. Unlike after a
+/// power failure, the replaced log may return, which is another rewind.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub struct Rewind {
+    /// The first leader epoch of the new log, or 0 if there was no rewind.
+    pub epoch: LeaderEpoch,
+    pub time: Timestamp,
+}
 
-const REWINDS_KEY: &str = "highwater.history.rewinds";
-const REWINDS_KEPT: usize = 100;
-
-/// A broker's request to rewind a partition.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct RewoundLog {
-    pub topic: TopicId,
-    pub partition: PartitionIndex,
-    /// The request applies only in this epoch, so it can be repeated.
-    pub leader_epoch: LeaderEpoch,
+impl PartitionRegistration {
+    /// Returns whether a rewind that a broker has requested in `epoch` must still be recorded.
+    #[must_use]
+    pub fn awaits_rewind(&self, epoch: LeaderEpoch) -> bool {
+        self.leader_epoch == epoch && self.last_rewind.epoch <= epoch
+    }
 }
 
 impl Image {
-    /// Returns the latest rewinds. Their numbers were above all leader epochs at the time.
-    pub fn recent_rewinds(&self) -> impl Iterator<Item = Rollback> {
-        self.listed_rollbacks(REWINDS_KEY)
-    }
-
-    /// Returns the latest events after which partitions may reuse offsets.
-    pub fn rollbacks_and_rewinds(&self) -> impl Iterator<Item = Rollback> {
-        self.rollbacks().chain(self.recent_rewinds())
-    }
-
-    /// Returns the records that rewind those of a broker's `logs` that still need it.
+    /// Returns the latest epoch that has begun with an unclean election, a rewind or a rollback, or
+    /// 0. The partition may lack committed records of earlier epochs, and reuse their offsets.
     #[must_use]
-    pub fn rewind_records(
-        &self,
-        broker: BrokerId,
-        logs: &[RewoundLog],
-        now: Timestamp,
-    ) -> Vec<Record> {
-        let distinct = BTreeMap::from_iter(logs.iter().map(|it| ((it.topic, it.partition), it)));
-        let affected = Vec::from_iter(distinct.into_values().filter_map(|log| {
-            let partition = self.partition(log.topic, log.partition)?;
-            let is_due =
-                partition.leader_epoch == log.leader_epoch && partition.replicas.contains(&broker);
-            let has_epochs =
-                partition.leader_epoch < ROLLBACK_MAX && !partition.has_exhausted_epoch();
-            (is_due && has_epochs).then_some((log, partition))
-        }));
-        if affected.is_empty() {
-            return Vec::new();
-        }
-        let epochs = self
-            .topics()
-            .iter()
-            .flat_map(|it| it.partitions.values())
-            .map(|it| it.leader_epoch);
-        let number = epochs
-            .filter(|it| *it < ROLLBACK_MAX)
-            .max()
-            .unwrap_or_default()
-            .next();
-        let recent = Vec::from_iter(self.recent_rewinds().chain([Rollback::new(number, now)]));
-        let mut records = vec![list_record(REWINDS_KEY, &recent, REWINDS_KEPT)];
-        // The partitions come last, so that an interrupted rewind is repeated.
-        records.extend(affected.iter().filter_map(|(log, partition)| {
-            partition.replacement_record((log.topic, log.partition), |it| it.leader_epoch = number)
-        }));
-        records
+    pub fn last_loss(&self, partition: &PartitionRegistration) -> LeaderEpoch {
+        let unclean = partition.last_unclean_epoch.unwrap_or_default();
+        unclean
+            .max(partition.last_rewind.epoch)
+            .max(self.last_rollback())
     }
 }

@@ -58,20 +58,14 @@ pub struct Rollback {
 }
 
 impl Rollback {
-    /// Creates a rollback that was not declared.
-    #[must_use]
-    pub fn new(number: LeaderEpoch, time: Timestamp) -> Self {
-        Self {
-            number,
-            time,
-            declared_at: Timestamp::NONE,
-        }
-    }
-
     /// Creates the successor of the rollback with the number `latest`.
     #[must_use]
     pub fn after(latest: LeaderEpoch, now: Timestamp) -> Self {
-        Self::new(unused_leader_epoch(latest, now).min(ROLLBACK_MAX), now)
+        Self {
+            number: unused_leader_epoch(latest, now).min(ROLLBACK_MAX),
+            time: now,
+            declared_at: Timestamp::NONE,
+        }
     }
 
     fn parse(text: &str) -> Option<Self> {
@@ -94,10 +88,9 @@ impl Rollback {
     }
 
     /// Returns the records that complete the rollback. They must follow those of the partitions,
-    /// so that the rollback is detected again if only some were committed. `previous` is the
-    /// latest rollback that `broker` has seen, which the metadata may have lost too.
+    /// so that the rollback is detected again if only some were committed.
     #[must_use]
-    pub fn records(self, image: &Image, broker: BrokerId, previous: Self) -> Vec<Record> {
+    pub fn records(self, image: &Image, broker: BrokerId) -> Vec<Record> {
         // The next controller may be one that does not use the clock.
         let next_producer_id = image.unused_producer_id(self.time).0.saturating_add(1);
         let producer_ids = ProducerIdsRecord {
@@ -107,7 +100,8 @@ impl Rollback {
         };
         let mut recent = image.recent_rollbacks();
         recent.push(self);
-        insert_lost(&mut recent, previous);
+        let kept = &recent[recent.len().saturating_sub(ROLLBACKS_KEPT)..];
+        let entries = Vec::from_iter(kept.iter().map(Self::encode));
         let topics =
             image.restored_topic_records(broker, self.declared_at, ProducerId(next_producer_id));
         let last = [
@@ -117,40 +111,13 @@ impl Rollback {
             ConfigResource::internal().record(PRODUCER_ID_KEY, Some(next_producer_id.to_string())),
             ConfigResource::all_brokers()
                 .record(UNACCEPTED_ROLLBACK, Some(self.time.0.to_string())),
-            list_record(RECENT_KEY, &recent, ROLLBACKS_KEPT),
+            ConfigResource::internal().record(RECENT_KEY, Some(entries.join(" "))),
         ];
         topics.into_iter().chain(last).collect()
     }
 }
 
-/// Adds a rollback that precedes a listed one, unless it is listed. Returns whether it was added.
-fn insert_lost(recent: &mut Vec<Rollback>, Rollback { number, time, .. }: Rollback) -> bool {
-    let index = recent.partition_point(|it| it.number < number);
-    let Some(next) = recent
-        .get(index)
-        .filter(|it| it.number != number && number > LeaderEpoch(0))
-    else {
-        return false;
-    };
-    let time = time.min(next.time);
-    recent.insert(index, Rollback::new(number, time));
-    true
-}
-
-pub(crate) fn list_record(key: &str, rollbacks: &[Rollback], count_max: usize) -> Record {
-    let kept = &rollbacks[rollbacks.len().saturating_sub(count_max)..];
-    let entries = Vec::from_iter(kept.iter().map(Rollback::encode));
-    ConfigResource::internal().record(key, Some(entries.join(" ")))
-}
-
 impl Image {
-    /// Returns the record that lists an earlier rollback, if a restore has lost it.
-    #[must_use]
-    pub fn lost_rollback_record(&self, lost: Rollback) -> Option<Record> {
-        let mut recent = self.recent_rollbacks();
-        insert_lost(&mut recent, lost).then(|| list_record(RECENT_KEY, &recent, ROLLBACKS_KEPT))
-    }
-
     /// Returns the records that keep producer IDs below `bound` from committing in the topics that
     /// the restore of `broker` may have affected. Every transaction uses [`TRANSACTION_STATE`], so
     /// that stands for all topics.
@@ -210,12 +177,6 @@ impl Image {
         latest.map_or(LeaderEpoch(0), |it| it.number)
     }
 
-    /// Returns the number and the time of the latest rollback.
-    #[must_use]
-    pub fn applied_rollback(&self) -> Rollback {
-        Rollback::new(self.last_rollback(), self.last_rollback_time())
-    }
-
     /// Returns the time of the latest rollback, or `NONE`.
     #[must_use]
     pub fn last_rollback_time(&self) -> Timestamp {
@@ -230,12 +191,8 @@ impl Image {
         latest.map_or(Timestamp::NONE, |it| it.time.max(it.declared_at))
     }
 
-    pub(crate) fn rollbacks(&self) -> impl DoubleEndedIterator<Item = Rollback> {
-        self.listed_rollbacks(RECENT_KEY)
-    }
-
-    pub(crate) fn listed_rollbacks(&self, key: &str) -> impl DoubleEndedIterator<Item = Rollback> {
-        let entries = self.internal_value(key).unwrap_or_default();
+    fn rollbacks(&self) -> impl DoubleEndedIterator<Item = Rollback> {
+        let entries = self.internal_value(RECENT_KEY).unwrap_or_default();
         entries.split(' ').filter_map(Rollback::parse)
     }
 

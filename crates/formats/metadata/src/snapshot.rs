@@ -217,6 +217,8 @@ impl PartitionRegistration {
             directories: self.directories.clone(),
             eligible_leader_replicas: unless_empty(&self.eligible_leaders),
             last_unclean_epoch: self.last_unclean_epoch.unwrap_or(LeaderEpoch::NONE).0,
+            rewind_epoch: self.last_rewind.epoch.0,
+            rewind_timestamp: self.last_rewind.time.0,
             last_known_elr: unless_empty(&self.last_known_eligible_leaders),
         }
     }

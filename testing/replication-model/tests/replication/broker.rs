@@ -168,6 +168,7 @@ impl Broker {
             end_offset: self.end(),
             has_lost_files: false,
             is_old_duplicate: false,
+            has_returned: false,
         })
     }
 

@@ -148,8 +148,7 @@ impl Controller {
             wants_fence: false,
             wants_shutdown: false,
             has_stored_run: false,
-            rewound_logs: Vec::new(),
-            now: types::Timestamp(0),
+            rewound_logs: Default::default(),
             offline_log_dirs: Vec::new(),
             cordoned_log_dirs: None,
         };
@@ -158,7 +157,8 @@ impl Controller {
             shutdown_offset: None,
             lowest_active_offset: Offset::MAX,
         };
-        let decision = decisions::decide_heartbeat(self.cluster(), &heartbeat, liveness);
+        let decision =
+            decisions::decide_heartbeat(self.cluster(), &heartbeat, liveness, types::Timestamp(0));
         self.commit(decision.expect("the current epoch"));
     }
 

@@ -4,10 +4,8 @@ use environment::Disk as _;
 use environment_sim::Crash;
 use scenarios::{Fixture, TOPIC, TOPIC_RESOURCE};
 
-use crate::ledger::{
-    REPLICAS, assert_recovers_with, leader, read_all, recover, setups, start_ledger, write,
-};
-use crate::volumes::{copy_files, copy_log, move_log, use_directories};
+use crate::ledger::{leader, read_all, recover, setups, start_ledger, write};
+use crate::volumes::{copy_log, move_log, use_directories};
 
 /// Starts a cluster in which member 1 has three directories, and the only replica in `/data`.
 fn start_sole_replica() -> Fixture {
@@ -213,77 +211,6 @@ fn checkpoints_of_returning_directory_reveal_short_copy() {
     );
 }
 
-fn restart_all_with(fixture: &mut Fixture, directories: &str, change: impl Fn(&Fixture, usize)) {
-    for member in REPLICAS {
-        fixture.stop_node(member);
-        change(fixture, member);
-        use_directories(fixture, member, directories);
-    }
-    fixture.start_nodes();
-    fixture.run_for_secs(20);
-}
-
-#[test]
-fn old_duplicates_of_all_replicas_wait_for_newer_logs() {
-    for (setup, corrected) in setups().zip(["/b,/c", "/data,/b,/c", "/data,/b,/c", "/b,/c"]) {
-        let fixture = &mut start_ledger(1, setup, "");
-        restart_all_with(fixture, "/data,/b,/c", |_, _| {});
-        restart_all_with(fixture, "/b,/c", |it, member| {
-            copy_log(it, member, "/data", "/b")
-        });
-        write(fixture, 1);
-        for _ in 0..2 {
-            restart_all_with(fixture, "/data,/c", |_, _| {});
-            assert_eq!(leader(fixture), None);
-            assert!(fixture.strays_report(1, TOPIC).contains("older copy"));
-        }
-        restart_all_with(fixture, corrected, |_, _| {});
-        assert_eq!(read_all(fixture, leader(fixture).unwrap()), [0, 1]);
-        assert!(!fixture.strays_report(3, TOPIC).contains("older copy"));
-    }
-}
-
-#[test]
-fn former_disks_wait_also_after_empty_ones() {
-    for setup in setups() {
-        let fixture = &mut start_ledger(1, setup, "");
-        restart_all_with(fixture, "/data,/b", |_, _| {});
-        restart_all_with(fixture, "/b", |it, member| {
-            copy_log(it, member, "/data", "/b")
-        });
-        assert_eq!(fixture.strays_report(3, TOPIC), "");
-        write(fixture, 1);
-        for directories in ["/empty", "/data", "/data"] {
-            restart_all_with(fixture, directories, |_, _| {});
-            assert_eq!(leader(fixture), None);
-        }
-        restart_all_with(fixture, "/data,/b", |_, _| {});
-        assert_eq!(read_all(fixture, leader(fixture).unwrap()), [0, 1]);
-    }
-}
-
-#[test]
-fn volumes_that_were_not_mounted_are_not_old_duplicates() {
-    let fixture = &mut start_ledger(1, setups().next().unwrap(), "");
-    for directories in ["/data,/c", "/empty,/c", "/other,/c", "/data,/c"] {
-        restart_all_with(fixture, directories, |_, _| {});
-    }
-    assert_recovers_with(fixture, &[0]);
-    assert_eq!(fixture.strays_report(3, TOPIC), "");
-}
-
-#[test]
-fn older_copy_of_awaited_volume_is_reported() {
-    let fixture = &mut start_ledger(1, setups().next().unwrap(), "");
-    restart_all_with(fixture, "/data,/c", |it, member| {
-        copy_files(it, member, "/data", "/old")
-    });
-    write(fixture, 1);
-    restart_all_with(fixture, "/c", |_, _| {});
-    restart_all_with(fixture, "/old,/c", |_, _| {});
-    assert!(fixture.strays_report(3, TOPIC).contains("older copy"));
-}
-
 #[test]
 fn abandoned_copy_is_an_old_duplicate() {
     let fixture = &mut start_sole_replica();
@@ -345,38 +272,4 @@ fn restore_hides_no_earlier_loss_and_counts_no_later_move() {
         report.contains("mount it") && !report.contains("moved"),
         "{report}"
     );
-}
-
-#[test]
-fn volumes_that_are_mounted_in_turn_wait_for_last_leader() {
-    for (setup, fixed) in setups().zip(["", ",/c", ",/c", ""]) {
-        let fixture = &mut start_ledger(1, setup, "");
-        restart_all_with(fixture, &format!("/data{fixed}"), |_, _| {});
-        fixture.stop_node(1);
-        write(fixture, 1);
-        (2..4).for_each(|member| fixture.stop_node(member));
-        for member in REPLICAS {
-            use_directories(fixture, member, &format!("/empty{fixed}"));
-        }
-        for member in [1, 1, 2, 3] {
-            fixture.start_nodes();
-            fixture.run_for_secs(20);
-            assert_eq!(leader(fixture), None);
-            fixture.stop_node(member);
-            let kept = if setup.has_elr { "" } else { ",/empty" };
-            use_directories(fixture, member, &format!("/data{fixed}{kept}"));
-        }
-        assert_recovers_with(fixture, &[0, 1]);
-    }
-}
-
-#[test]
-fn sole_replica_is_reported_when_awaited_volume_returns() {
-    let fixture = &mut start_ledger(1, setups().next().unwrap(), "");
-    fixture.create_assigned_topic("sole", &[&[4]], &[]);
-    for directories in ["/empty", "/data"] {
-        restart_all_with(fixture, directories, |_, _| {});
-    }
-    assert!(fixture.strays_report(3, "sole").contains("older copy"));
-    assert_eq!(fixture.strays_report(3, TOPIC), "");
 }

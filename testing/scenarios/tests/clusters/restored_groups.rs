@@ -1,8 +1,5 @@
 //! Groups neither skip records nor lose their offsets after a restore.
 
-use std::time::Duration;
-
-use environment::Disk as _;
 use environment_sim::DiskCopy;
 use protocol::messages::offset_fetch::OffsetFetchRequest;
 use scenarios::{Fixture, GROUP, TOPIC, offset_commit_request};
@@ -10,7 +7,7 @@ use scenarios::{Fixture, GROUP, TOPIC, offset_commit_request};
 use crate::ledger::{Setup, recover, setups, start_ledger, write};
 use crate::restores::{back_up, restore};
 
-fn commit_offset(fixture: &mut Fixture, offset: i64) {
+pub(crate) fn commit_offset(fixture: &mut Fixture, offset: i64) {
     let request = offset_commit_request(GROUP, TOPIC, offset);
     fixture.wait_until("a commit", |it| {
         it.send_to(1, 8, &request).topics[0].partitions[0].error_code == 0
@@ -26,7 +23,7 @@ fn all_offsets_request() -> OffsetFetchRequest {
 }
 
 /// Returns the group's offset and its leader epoch.
-fn committed_offset(fixture: &mut Fixture) -> (i64, i32) {
+pub(crate) fn committed_offset(fixture: &mut Fixture) -> (i64, i32) {
     let mut topics = Vec::new();
     fixture.wait_until("the offsets", |it| {
         topics = it.send_to(1, 7, &all_offsets_request()).topics;
@@ -37,7 +34,7 @@ fn committed_offset(fixture: &mut Fixture) -> (i64, i32) {
 }
 
 /// Starts a cluster whose group coordinator is on member 1, and whose only replica is on member 2.
-fn start_with_group(setup: Setup) -> Fixture {
+pub(crate) fn start_with_group(setup: Setup) -> Fixture {
     let mut fixture = start_ledger(1, setup, "");
     fixture.create_assigned_topic("__consumer_offsets", &[&[2]], &[]);
     fixture.reassign(TOPIC, &[3]);
@@ -91,10 +88,10 @@ fn offset_of_offline_partition_has_epoch_from_before_restore() {
     let fixture = &mut start_with_group(setups().next().unwrap());
     let backup = back_up(fixture, 2);
     commit_offset(fixture, 4);
+    let epoch = fixture.partition(TOPIC, 0).leader_epoch;
     restore_replica(fixture, &backup);
     fixture.stop_node(2);
-    let rollback = fixture.image().last_rollback();
-    assert_eq!(committed_offset(fixture), (4, rollback.0 - 1));
+    assert_eq!(committed_offset(fixture), (4, epoch.0));
 }
 
 #[test]
@@ -183,66 +180,4 @@ fn lost_rollback_does_not_limit_later_commit() {
     restore(fixture, &[metadata]);
     recover(fixture);
     assert_eq!(committed_offset(fixture).0, 4);
-}
-
-#[test]
-fn group_resumes_at_first_record_on_replaced_or_older_disk() {
-    for (setup, is_empty) in setups().zip([true, false, false, true]) {
-        let fixture = &mut start_with_group(setup);
-        let backup = back_up(fixture, 2);
-        (0..3).for_each(|_| write(fixture, 1));
-        commit_offset(fixture, 4);
-        fixture.stop_node(2);
-        match is_empty {
-            true => fixture.disk(2).wipe(),
-            false => fixture.disk(2).restore(&backup),
-        }
-        recover(fixture);
-        (0..5).for_each(|_| write(fixture, 2));
-        assert_eq!(committed_offset(fixture).0, i64::from(!is_empty));
-        commit_offset(fixture, 5);
-        assert_eq!(committed_offset(fixture).0, 5);
-        assert_eq!(fixture.image().recent_rewinds().count(), 1);
-    }
-}
-
-#[test]
-fn commit_while_partition_waits_is_limited_too() {
-    let fixture = &mut start_with_group(setups().next().unwrap());
-    fixture.reassign(TOPIC, &[3, 4]);
-    for member in 2..4 {
-        fixture.stop_node(member);
-        fixture.disk(member).wipe();
-    }
-    fixture.start_nodes();
-    fixture.run_for_secs(20);
-    commit_offset(fixture, 1);
-    crate::ledger::elect_uncleanly(fixture, 1);
-    write(fixture, 2);
-    assert_eq!(committed_offset(fixture).0, 0);
-}
-
-#[test]
-fn rewind_is_requested_again_after_crash() {
-    let fixture = &mut start_with_group(setups().next().unwrap());
-    fixture.stop_node(2);
-    let disk = fixture.disk(2);
-    disk.remove_dir_all(format!("/data/{TOPIC}-0").as_ref())
-        .unwrap();
-    fixture.start_node(2);
-    let is_stored = |_: &mut Fixture| disk.exists("/data/highwater-substitutes".as_ref());
-    assert!(
-        fixture
-            .poll(
-                Duration::from_micros(20),
-                Duration::from_secs(30),
-                is_stored
-            )
-            .is_some()
-    );
-    let list = disk.read("/data/highwater-substitutes".as_ref()).unwrap();
-    assert!(list.starts_with(b"pending"));
-    fixture.cluster.crash(2, environment_sim::Crash::Process);
-    recover(fixture);
-    assert!(fixture.image().recent_rewinds().count() > 0);
 }

@@ -6,6 +6,7 @@ use protocol::messages::add_partitions_to_txn::{
     AddPartitionsToTxnRequest, AddPartitionsToTxnTopic,
 };
 use protocol::messages::init_producer_id::InitProducerIdRequest;
+use protocol::messages::produce::ProduceRequest;
 use records::BatchBuilder;
 use scenarios::{Fixture, TOPIC, TxnResult, end_txn_request};
 use types::{Offset, ProducerEpoch, ProducerId, Timestamp};
@@ -13,7 +14,7 @@ use types::{Offset, ProducerEpoch, ProducerId, Timestamp};
 use crate::ledger::{recover, setups, start_ledger};
 
 /// Opens a transaction whose ID is the name of its topic, and returns the producer ID.
-fn begin(fixture: &mut Fixture, topic: &str) -> i64 {
+pub(crate) fn begin(fixture: &mut Fixture, topic: &str) -> i64 {
     let request = InitProducerIdRequest {
         transactional_id: Some(topic.into()),
         transaction_timeout_ms: 600_000,
@@ -24,17 +25,25 @@ fn begin(fixture: &mut Fixture, topic: &str) -> i64 {
         id = it.send_to(1, 1, &request).producer_id;
         id >= 0
     });
+    add_partition(fixture, topic, (id, 0));
+    id
+}
+
+pub(crate) fn add_partition(fixture: &mut Fixture, topic: &str, (id, epoch): (i64, i16)) {
     let request = AddPartitionsToTxnRequest {
         v3_and_below_transactional_id: topic.into(),
         v3_and_below_producer_id: id,
+        v3_and_below_producer_epoch: epoch,
         v3_and_below_topics: vec![AddPartitionsToTxnTopic {
             name: topic.into(),
             partitions: vec![0],
         }],
         ..AddPartitionsToTxnRequest::default()
     };
-    fixture.send_to(1, 3, &request);
-    id
+    fixture.wait_until("a transaction", |it| {
+        let topics = it.send_to(1, 3, &request).results_by_topic_v3_and_below;
+        topics[0].results_by_partition[0].partition_error_code == 0
+    });
 }
 
 fn commit(fixture: &mut Fixture, topic: &str, id: i64) -> i16 {
@@ -42,14 +51,18 @@ fn commit(fixture: &mut Fixture, topic: &str, id: i64) -> i16 {
     fixture.send_to(1, 5, &request).error_code
 }
 
-fn produce_to_sole(fixture: &mut Fixture, id: i64) {
+pub(crate) fn produce_request(
+    topic: &str,
+    (id, epoch): (i64, i16),
+    sequence: i32,
+) -> ProduceRequest {
     let mut batch = BatchBuilder::new(Offset::ZERO)
-        .producer(ProducerId(id), ProducerEpoch(0), 0)
+        .producer(ProducerId(id), ProducerEpoch(epoch), sequence)
         .transactional();
     batch.append(Timestamp(scenarios::START_TIME_MS), None, None, &[]);
-    let mut request = scenarios::produce_request("sole", 0, batch.build());
-    request.transactional_id = Some("sole".into());
-    assert_eq!(fixture.produce_to(2, &request).error_code, 0);
+    let mut request = scenarios::produce_request(topic, 0, batch.build());
+    request.transactional_id = Some(topic.into());
+    request
 }
 
 fn declare_restore(fixture: &mut Fixture, member: usize) {
@@ -114,7 +127,12 @@ fn is_aborted_on_older_disk(is_declared: bool) -> bool {
     fixture.create_assigned_topic("__transaction_state", &[&[2]], &[]);
     fixture.create_assigned_topic("sole", &[&[3]], &[]);
     let id = begin(fixture, "sole");
-    produce_to_sole(fixture, id);
+    assert_eq!(
+        fixture
+            .produce_to(2, &produce_request("sole", (id, 0), 0))
+            .error_code,
+        0
+    );
     let backup = fixture.disk(2).copy();
     assert_eq!(commit(fixture, "sole", id), 0);
     fixture.run_for_secs(2);

@@ -36,3 +36,10 @@ pub(crate) fn move_log(fixture: &Fixture, member: usize, from: &str, to: &str) {
         .rename(from.as_ref(), to.as_ref())
         .expect("a working disk");
 }
+
+pub(crate) fn start_on(fixture: &mut Fixture, member: usize, directories: &str) {
+    fixture.stop_node(member);
+    use_directories(fixture, member, directories);
+    fixture.start_node(member);
+    fixture.run_for_secs(15);
+}

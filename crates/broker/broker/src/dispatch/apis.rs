@@ -152,7 +152,7 @@ pub(crate) const APIS: &[Api] = &[
     api!(
         OffsetFetch,
         here offset_fetch::offset_fetch,
-        [shared, group_coordinator, rollback_limits]
+        [shared, group_coordinator, offset_limits]
     ),
     api!(
         FindCoordinator,

@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use group_core::share::ShareSettings;
 use group_core::streams::StreamsSettings;
-use group_core::{ClusterView, GroupId, GroupTiming, TopicSpec};
+use group_core::{ClusterView, GroupId, GroupTiming, LogVersion, TopicSpec};
 use metadata::internal_topics::SHARE_GROUP_STATE;
 use metadata::{
     BrokerChange, BrokerRegistration, Delta, Image, PartitionRegistration, SortedMap, Topic,
@@ -21,8 +21,6 @@ use types::{PartitionIndex, Timestamp, TopicId, TopicName};
 
 /// The first byte of a topic's hash input.
 const TOPIC_HASH_VERSION: u8 = 0;
-/// How far a commit may be backdated, which shortens its retention.
-const BACKDATING_MS_MAX: i64 = 86_400_000;
 
 /// A metadata image with the hashes of its topics. Successive snapshots share most of their memory.
 pub(crate) struct ClusterSnapshot {
@@ -130,21 +128,12 @@ impl ClusterView for ClusterSnapshot {
         self.image.has_unaccepted_rollback()
     }
 
-    fn commit_time(&self, topic: &TopicName, index: PartitionIndex, now: Timestamp) -> Timestamp {
-        let partition = self
-            .image
-            .topic(topic.as_str())
-            .and_then(|it| it.partition(index));
-        let rollback = partition
-            .filter(|it| it.has_no_complete_replica())
-            .and_then(|partition| {
-                self.image
-                    .rollbacks_and_rewinds()
-                    .find(|it| it.number == partition.leader_epoch)
-            });
-        rollback
-            .filter(|it| now.0 - it.time.0 < BACKDATING_MS_MAX)
-            .map_or(now, |it| now.min(Timestamp(it.time.0 - 1)))
+    fn log_version(&self, topic: &TopicName, index: PartitionIndex) -> Option<LogVersion> {
+        let partition = self.image.topic(topic.as_str())?.partition(index)?;
+        Some(LogVersion {
+            leader_epoch: partition.leader_epoch,
+            rewind_epoch: partition.last_rewind.epoch,
+        })
     }
 
     fn retention_start_min(&self) -> Timestamp {

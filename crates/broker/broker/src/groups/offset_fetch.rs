@@ -21,7 +21,7 @@ use types::{PartitionIndex, TopicId, TopicName, Uuid};
 
 use super::GroupCoordinator;
 use super::convert::extract_outcome;
-use super::rollback_limits::RollbackLimits;
+use super::offset_limits::OffsetLimits;
 use crate::api::access::{Access, Operation, Resource, authorizer, topic_without_acl_check};
 use crate::api::parts::ResponseParts;
 use crate::api::request::Request;
@@ -36,7 +36,7 @@ const TOPIC_ID_VERSION: i16 = 10;
 pub(crate) fn offset_fetch(
     shared: &Shared,
     group_coordinator: &GroupCoordinator,
-    limits: &Arc<RollbackLimits>,
+    limits: &Arc<OffsetLimits>,
     cx: &mut Context<'_>,
     request: &Request<'_>,
     body: OffsetFetchRequest,
@@ -77,7 +77,7 @@ pub(crate) fn offset_fetch(
 struct GroupFetcher<'a> {
     shared: &'a Shared,
     group_coordinator: &'a GroupCoordinator,
-    limits: &'a Arc<RollbackLimits>,
+    limits: &'a Arc<OffsetLimits>,
     request: &'a Request<'a>,
     require_stable: bool,
 }

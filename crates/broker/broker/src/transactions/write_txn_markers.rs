@@ -122,6 +122,9 @@ impl MarkerWriter<'_> {
         let hosted = hosted.ok_or(ErrorCode::UnknownTopicOrPartition);
         match hosted {
             Err(error) => PartitionResult::complete(error),
+            Ok(hosted) if hosted.lock().awaits_outcome(marker.producer_id) => {
+                PartitionResult::complete(ErrorCode::NotLeaderOrFollower)
+            }
             Ok(_) if topic == CONSUMER_OFFSETS => {
                 self.write_via_group_coordinator(cx, marker, index, slot);
                 PartitionResult::waiting(ErrorCode::None)

@@ -1,6 +1,7 @@
 //! Committed offsets and pending offset writes of all groups of a coordinator.
 
 mod expiry;
+mod history;
 mod progress;
 mod requests;
 mod transactions;
@@ -12,6 +13,7 @@ use types::{PartitionIndex, TopicName};
 
 use crate::{CommittedOffset, FetchedOffset, FetchedTopic, GroupId, GroupRecord, TopicToFetch};
 
+pub use history::{LogVersion, OffsetHistory};
 pub(crate) use requests::CommitKind;
 use transactions::TransactionalOffsets;
 
@@ -59,6 +61,15 @@ impl Offsets {
         self.groups.iter()
     }
 
+    fn entry(
+        &self,
+        group: &GroupId,
+        topic: &TopicName,
+        partition: PartitionIndex,
+    ) -> Option<&OffsetEntry> {
+        self.group_offsets(group)?.get(topic)?.get(&partition)
+    }
+
     /// Returns whether the partition has an offset or a pending write.
     pub(crate) fn contains(
         &self,
@@ -66,9 +77,7 @@ impl Offsets {
         topic: &TopicName,
         partition: PartitionIndex,
     ) -> bool {
-        self.group_offsets(group)
-            .and_then(|topics| topics.get(topic))
-            .is_some_and(|entries| entries.contains_key(&partition))
+        self.entry(group, topic, partition).is_some()
     }
 
     /// Counts newly appended records as pending writes.

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use coordinator_core::{Producer, Step, Ticket, TransactionEnd};
 use types::{Timestamp, TopicName};
 
-use super::tombstone;
+use super::{OffsetHistory, tombstone};
 use crate::classic::Group;
 use crate::groups::respond_after_own_writes;
 use crate::records::append_in_batches;
@@ -94,18 +94,24 @@ impl Groups {
                 error: too_large.then_some(GroupError::OffsetMetadataTooLarge { metadata_max }),
             });
             if !too_large {
-                let time = self
-                    .cluster
-                    .commit_time(&offset.topic, offset.partition, now);
+                let history = self.offset_history(&request.group, &offset);
                 records.push(GroupRecord::Offset {
                     group: request.group.clone(),
                     topic: offset.topic.clone(),
                     partition: offset.partition,
-                    value: Some(committed_offset(offset, time, expire_timestamp)),
+                    value: Some(committed_offset(offset, history, now, expire_timestamp)),
                 });
             }
         }
         (outcomes, records)
+    }
+
+    fn offset_history(&self, group: &GroupId, offset: &OffsetToCommit) -> OffsetHistory {
+        let entry = self.offsets.entry(group, &offset.topic, offset.partition);
+        let previous = entry.and_then(|it| it.committed.as_ref());
+        let log = self.cluster.log_version(&offset.topic, offset.partition);
+        log.map(|it| OffsetHistory::new(previous, it, offset.leader_epoch))
+            .unwrap_or_default()
     }
 
     /// Appends a transaction marker and responds once it is committed.
@@ -265,6 +271,7 @@ fn check_classic_commit(
 
 fn committed_offset(
     from: OffsetToCommit,
+    history: OffsetHistory,
     commit_timestamp: Timestamp,
     expire_timestamp: Option<Timestamp>,
 ) -> CommittedOffset {
@@ -275,6 +282,7 @@ fn committed_offset(
         commit_timestamp,
         expire_timestamp,
         topic_id: from.topic_id,
+        history,
     }
 }
 

@@ -161,6 +161,7 @@ fn streams_group_replaces_an_empty_classic_group_and_keeps_its_offsets() {
             metadata: "".into(),
             commit_timestamp: simulation.now.wall,
             expire_timestamp: None,
+            history: Default::default(),
             topic_id: types::Uuid::ZERO,
         }),
     };

@@ -24,8 +24,9 @@ use protocol::messages::fetch::{
 use records::Batch;
 use replica_core::Role;
 use timeline_core::Cause;
-use types::{BrokerId, Offset, PartitionIndex, TopicId};
+use types::{BrokerId, Offset};
 
+use crate::PartitionKey;
 use crate::Replicas;
 use crate::disks::jobs::DiskJob;
 use crate::locked;
@@ -50,8 +51,6 @@ const ATTEMPTS_BEFORE_COPY: u32 = 3;
 /// Maximum size of a repair fetch. A single batch may exceed it.
 const FETCH_BYTES_MAX: i32 = 1 << 20;
 const FETCH_TIMEOUT: Duration = Duration::from_secs(30);
-
-type PartitionKey = (TopicId, PartitionIndex);
 
 /// A fetch for records that replace corrupt ones.
 #[derive(Clone, Copy, Debug)]

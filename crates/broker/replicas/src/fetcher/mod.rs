@@ -34,16 +34,16 @@ use protocol::messages::fetch::{
 use replica_core::Durability;
 use types::{BrokerEpoch, BrokerId, Instant, TopicId};
 
-use crate::Replicas;
 use crate::locked;
 use crate::partitions::{FetchGenerations, HostedPartition, NextFetch};
 use crate::runtime::calls::Target;
 use crate::runtime::context::{Context, Effects};
 use crate::runtime::deadlines::TimerEvent;
 use crate::runtime::sync::{AtomicU64, Mutex, Ordering};
+use crate::{PartitionKey, Replicas};
 
 use limits::TimeoutRange;
-pub(crate) use session::{PartitionKey, RequestedPosition};
+pub(crate) use session::RequestedPosition;
 use session::{Session, SessionFetch};
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]

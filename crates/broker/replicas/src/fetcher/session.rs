@@ -11,12 +11,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use types::{Instant, LeaderEpoch, Offset, PartitionIndex, TopicId};
+use types::{Instant, LeaderEpoch, Offset};
 
 use super::limits::FetchLimits;
+use crate::PartitionKey;
 use crate::partitions::FetchPosition;
-
-pub(crate) type PartitionKey = (TopicId, PartitionIndex);
 
 /// Backoff after the first failure. It doubles with each further failure, up to
 /// `replica.fetch.backoff.ms`.
@@ -345,6 +344,8 @@ fn backoff(failures: u32, backoff_max: Duration) -> Duration {
 mod tests {
     use replica_core::Durability;
     use types::BrokerId;
+    use types::PartitionIndex;
+    use types::TopicId;
 
     use super::*;
 

@@ -8,15 +8,14 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use metadata::PartitionChange;
-use types::{BrokerId, Instant, PartitionIndex, TopicId};
+use types::{BrokerId, Instant};
 
+use crate::PartitionKey;
 use crate::locked;
 use crate::runtime::sync::Mutex;
 
 /// Maximum time span of `acks=1` records that may be lost by replacing a live leader.
 const AGE_MAX: Duration = Duration::from_secs(30);
-
-type PartitionKey = (TopicId, PartitionIndex);
 
 /// The hosted partitions whose ELR is not empty. A leaf lock.
 #[derive(Debug, Default)]

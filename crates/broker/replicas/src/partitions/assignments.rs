@@ -6,12 +6,12 @@ use std::sync::Arc;
 use metadata::{Delta, Image, PartitionChange, RemovalCause};
 use partition_log::Disposal;
 use replica_core::{Assignment, LeaderRecovery};
-use types::{PartitionIndex, TopicId, TopicPartition};
+use types::{LeaderEpoch, PartitionIndex, TopicId, TopicPartition};
 
 use super::opening::NewReplica;
 use crate::Replicas;
 use crate::runtime::context::Context;
-use crate::runtime::deadlines::TimerEvent;
+use crate::runtime::deadlines::{Task, TimerEvent};
 use crate::runtime::shared::ImageView;
 
 /// Why a broker stops hosting a partition.
@@ -124,6 +124,8 @@ impl Replicas {
         self.check_directory(&hosted, after);
         hosted.lock().may_complete_reassignment =
             !after.removing_replicas.is_empty() && !after.in_sync.contains(&self.shared.id);
+        let loss = image.last_loss(after);
+        hosted.lock().in_doubt.set_loss_epoch(loss);
         let assignment = to_assignment(after, must_yield || epoch_ahead.is_some());
         let applied =
             hosted.apply_assignment(cx.now, &assignment, &ImageView(image), &mut cx.effects);
@@ -136,9 +138,13 @@ impl Replicas {
             }
         }
         self.substitutes.update(self.shared.id, &hosted, after);
-        let substitute = self.substitutes.pending((topic_id, index));
-        self.log_reports
-            .update(self.shared.id, &hosted, after, epoch_ahead, substitute);
+        self.log_reports.update(
+            self.shared.id,
+            &hosted,
+            after,
+            epoch_ahead,
+            &self.substitutes,
+        );
         let (now, broker_id) = (cx.now.instant, self.shared.id);
         self.elr_ages
             .update(now, broker_id, (topic_id, index), change);
@@ -147,6 +153,10 @@ impl Replicas {
         self.update_fetch_position(&hosted, &mut cx.effects);
         if after.leader == self.shared.id {
             self.start_tier_maintenance(cx, &hosted);
+            if loss > LeaderEpoch(0) && !hosted.transactions_in_doubt().is_empty() {
+                let event = TimerEvent::Task(Task::TransactionOutcomes);
+                self.shared.deadlines.schedule(now, event, cx.out);
+            }
         }
     }
 

@@ -11,8 +11,9 @@ use std::time::Duration;
 use metadata::internal_topics::BROKER_WRITTEN_TOPICS;
 use metadata::{Delta, PartitionChange, PartitionRegistration};
 use partition_log::{DirectoryKind, LogDirectory, Restart};
-use types::{BrokerId, Instant, Offset, PartitionIndex, TopicId, TopicPartition};
+use types::{BrokerId, Instant, Offset, TopicPartition};
 
+use crate::PartitionKey;
 use crate::runtime::context::Context;
 use crate::runtime::deadlines::{Task, TimerEvent};
 use crate::runtime::sync::Mutex;
@@ -26,8 +27,6 @@ const ROUND_TIME: Duration = Duration::from_millis(50);
 const ROUND_LOGS_MAX: usize = 256;
 /// Pause between two rounds.
 const ROUND_PAUSE: Duration = Duration::from_micros(200);
-
-type PartitionKey = (TopicId, PartitionIndex);
 
 /// The replicas whose logs have yet to be opened. A leaf lock.
 #[derive(Debug, Default)]

@@ -35,11 +35,11 @@ impl PartitionState {
         if offset >= offsets.log_end {
             return Ok(None);
         }
-        let epochs = self.log.epochs()?;
-        let last = epochs.latest().map(|it| it.epoch);
-        if offset < offsets.high_watermark || last.is_some_and(|it| it < elections.last_unclean) {
+        if offset < offsets.high_watermark || self.predates_unclean_election(elections)? {
             return Ok(Some(TailCause::LostElection));
         }
+        let epochs = self.log.epochs()?;
+        let last = epochs.latest().map(|it| it.epoch);
         let first = epochs.epoch_for_offset(offset).unwrap_or(LeaderEpoch::NONE);
         // A leader lacks records of its own epoch only if its log or the metadata was restored.
         let is_uncommitted =
@@ -47,18 +47,16 @@ impl PartitionState {
         Ok((!is_uncommitted).then_some(TailCause::Precaution))
     }
 
-    /// Returns whether the log has records, and all of them precede an unclean election.
+    /// Returns whether the log's latest epoch precedes an unclean election.
     pub(super) fn predates_unclean_election(
         &mut self,
         elections: Elections,
     ) -> Result<bool, LogError> {
-        let has_records = self.log.local_start_offset() < self.log.log_end_offset();
-        Ok(has_records
-            && self
-                .log
-                .epochs()?
-                .latest()
-                .is_some_and(|it| it.epoch < elections.last_unclean))
+        Ok(self
+            .log
+            .epochs()?
+            .latest()
+            .is_some_and(|it| it.epoch < elections.last_unclean))
     }
 
     /// Returns the first offset that must be set aside before `action`, and why.
@@ -73,6 +71,7 @@ impl PartitionState {
         let cause = self.classify_tail(offset, elections)?;
         // The leader may have deleted other records with these offsets.
         if matches!(action, FollowerAction::Restart(_))
+            && self.log.local_start_offset() < self.log.log_end_offset()
             && self.predates_unclean_election(elections)?
         {
             return Ok(Some((

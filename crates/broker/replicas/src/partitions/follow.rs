@@ -328,14 +328,6 @@ impl PartitionState {
             fetched.log_start,
             self.log.epochs()?,
         );
-        // A leader that starts where this log ends cannot tell whether they have diverged.
-        let is_unverified = action == FollowerAction::Append
-            && self.checked_leader.is_none()
-            && fetched.log_start == fetched.fetch_offset;
-        let action = match is_unverified && self.predates_unclean_election(elections)? {
-            true => FollowerAction::Restart(fetched.log_start),
-            false => action,
-        };
         match action {
             FollowerAction::Append => {}
             // The leader's log starts inside this batch or after the local log ends. Restart the
@@ -433,8 +425,7 @@ impl PartitionState {
         elections: Elections,
     ) -> Result<Option<LostRecords>, LogError> {
         let offsets = self.replica.offsets();
-        let last = self.log.epochs()?.latest();
-        let is_unclean = last.is_some_and(|last| last.epoch < elections.last_unclean);
+        let is_unclean = self.predates_unclean_election(elections)?;
         let Some(follower) = self.replica.follower() else {
             return Ok(None);
         };

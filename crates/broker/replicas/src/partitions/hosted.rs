@@ -20,6 +20,7 @@ use types::{BrokerId, LeaderEpoch, Now, Offset, PartitionEpoch, TopicId, TopicPa
 
 use super::Completeness;
 use super::due_checks::{Check, DueChecks};
+use super::in_doubt::InDoubt;
 use super::origin::LogOrigin;
 use crate::monitoring::counters::TopicCounters;
 use crate::monitoring::problems::ReplicaProblem;
@@ -70,6 +71,7 @@ pub struct PartitionState {
     pub settings: PartitionSettings,
     /// Transactions that are being verified with their coordinators.
     pub(super) verifications: Verifications,
+    pub(super) in_doubt: InDoubt,
     /// Whether the partition is no longer hosted. A thread that looked the partition up earlier
     /// must check this flag before it waits, because nothing would wake it.
     pub(crate) is_retired: bool,
@@ -128,6 +130,7 @@ impl HostedPartition {
             log,
             settings,
             verifications: Verifications::default(),
+            in_doubt: InDoubt::default(),
             is_retired: false,
             origin: LogOrigin::Other,
             may_complete_reassignment: false,

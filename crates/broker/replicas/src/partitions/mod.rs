@@ -16,6 +16,7 @@ mod epoch_ahead;
 mod follow;
 mod hosted;
 mod hosting;
+mod in_doubt;
 pub mod leader_isolation;
 mod opening;
 pub(crate) mod origin;
@@ -36,6 +37,7 @@ pub(crate) use follow::{
     FetchGenerations, FetchOutcome, FetchPosition, FetchedData, NextFetch, RejectedFetch,
 };
 pub use hosted::{HostedPartition, PartitionSettings, PartitionState};
+pub use in_doubt::InDoubtTransaction;
 pub(crate) use proposals::Proposals;
 pub use read::{ConsumerOptions, ReadFailure, ReadOutcome, ReadRequest, Reader};
 pub(crate) use removal::RemovedLogs;

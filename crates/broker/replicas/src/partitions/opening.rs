@@ -271,11 +271,6 @@ fn open_log(
         follows_leader: partition.has_other_leader(local),
         stray_percent_max: new.settings.stray_percent_max,
     };
-    let is_outdated = origins.is_outdated(
-        directory,
-        (new.topic_id, name.partition),
-        partition.directory(local),
-    );
     let (mut log, recovery) = directory.open_log(name, expected, config, now)?;
     if location.may_lack_records {
         log.record_lost_files()?;
@@ -305,7 +300,7 @@ fn open_log(
     producers.on_high_watermark(high_watermark);
     log_open_transactions(name, producers);
     Ok(OpenedLog {
-        origin: origins.record(directory, new, (&log, &recovery), is_outdated),
+        origin: origins.record(directory, new, (&log, &recovery))?,
         log: Box::new(log),
         high_watermark,
         may_lack_records,

@@ -3,15 +3,16 @@
 use std::collections::BTreeSet;
 
 use metadata::{
-    DirectoryAge, HistoryStamp, INCOMPLETE_DIRECTORY, Image, PartitionRegistration, StampCheck,
+    DirectoryAge, HistoryStamp, INCOMPLETE_DIRECTORY, Image, MIGRATING_DIRECTORY,
+    PartitionRegistration, StampCheck,
 };
-use partition_log::{LogDirectory, LogError, PartitionLog, Recovery, RunId};
-use types::{BrokerEpoch, BrokerId, DirectoryId, LeaderEpoch, PartitionIndex, Timestamp, TopicId};
+use partition_log::{EndPosition, LogDirectory, LogError, PartitionLog, Recovery, RunId};
+use types::{BrokerEpoch, BrokerId, DirectoryId, LeaderEpoch, Timestamp};
 
 use super::PartitionState;
 use super::opening::NewReplica;
 use super::substitutes::{Cause, Substitute, Substitutes};
-use crate::Replicas;
+use crate::{PartitionKey, Replicas};
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum LogOrigin {
@@ -30,12 +31,18 @@ pub(crate) struct Origins<'a> {
     newer_run: Option<RunId>,
     /// The previous run, if the directories were missing in it.
     missed_epoch: Option<BrokerEpoch>,
+    /// Whether none of the directories is one of the previous run.
+    is_replaced: bool,
     substitutes: &'a Substitutes,
 }
 
 impl Origins<'_> {
     fn is_absent(&self, id: DirectoryId) -> bool {
         !id.is_reserved() && self.directories.iter().flatten().all(|it| it.id() != id)
+    }
+
+    fn has_original(&self, substitute: &Substitute) -> bool {
+        substitute.original.is_some_and(|id| !self.is_absent(id))
     }
 
     fn has_missed_run(&self, directory: &LogDirectory) -> bool {
@@ -69,11 +76,11 @@ impl Origins<'_> {
             || self.was_replaced(directory)
     }
 
-    /// Returns whether a newer copy of the unopened log in `holder` may exist.
+    /// Returns whether a newer copy of the log in `holder` may exist.
     pub(crate) fn is_outdated(
         &self,
         holder: &LogDirectory,
-        key: (TopicId, PartitionIndex),
+        key: PartitionKey,
         assigned: Option<DirectoryId>,
     ) -> bool {
         let awaiting = self
@@ -122,21 +129,28 @@ impl Origins<'_> {
         holder: &LogDirectory,
         new: &NewReplica<'_>,
         (log, recovery): (&PartitionLog, &Recovery),
-        is_outdated: bool,
-    ) -> LogOrigin {
-        let partition = new.registration;
-        let original = partition
-            .directory(self.local)
-            .filter(|it| self.is_absent(*it));
+    ) -> Result<LogOrigin, LogError> {
+        let (partition, key) = (new.registration, (new.topic_id, new.name.partition));
+        let assigned = partition.directory(self.local);
+        let original = assigned.filter(|it| self.is_absent(*it));
+        // Metadata versions before 3.7-IV2 assign no directories. A new partition had no log.
+        let is_new = partition.has_leader() && partition.in_sync.contains(&self.local);
+        let is_missing = original.is_some()
+            || assigned == Some(MIGRATING_DIRECTORY) && self.is_replaced && !is_new;
+        if log.exists() && self.has_missed_run(holder) {
+            self.substitutes.set_returned(key, true);
+        }
         let is_recreated = recovery.had_other_topic && log.size_bytes() == 0;
-        let cause = if original.is_some() && (!log.exists() || recovery.reinstated.is_some()) {
+        let cause = if is_missing && (!log.exists() || recovery.reinstated.is_some()) {
             Some(Cause::MissingDirectory)
         } else if partition.has_leader() && !log.exists() {
             // The replica is new, or can copy its leader's log.
             None
         } else if is_declared_restored(holder) {
             (!log.exists() && !is_recreated).then_some(Cause::NotRestored)
-        } else if is_outdated || partition.replicas == [self.local] && self.was_replaced(holder) {
+        } else if self.is_outdated(holder, key, assigned)
+            || partition.replicas == [self.local] && self.was_replaced(holder)
+        {
             // Unlike other partitions, one with a sole replica has not waited for its directory.
             Some(Cause::OlderCopy)
         } else {
@@ -145,33 +159,36 @@ impl Origins<'_> {
                 .filter(|it| it.end > log.log_end_offset())
                 .map(|_| Cause::MissingEnd)
         };
-        let found = cause.map(|cause| Substitute {
-            cause,
-            original,
-            end: holder.end_position(&new.name),
-            end_offset: log.log_end_offset(),
-            previous_epoch: self.previous_epoch(),
-            is_last_copy: false,
-        });
-        self.replace_substitute(holder, new, found);
-        match cause {
+        // Such an original is in use again, or is reported as a stray.
+        self.substitutes
+            .remove_losses(key, |it| self.has_original(it));
+        if cause.is_some() || self.substitutes.pending(key).is_some() {
+            let end = holder.end_position(&new.name)?;
+            let found = cause.map(|cause| Substitute {
+                cause,
+                original,
+                end,
+                end_offset: log.log_end_offset(),
+                previous_epoch: self.previous_epoch(),
+                is_last_copy: false,
+            });
+            self.replace_substitute(holder, key, end, found);
+        }
+        Ok(match cause {
             Some(Cause::MissingDirectory) => LogOrigin::MissingDirectory,
             _ if is_recreated => LogOrigin::Recreated,
             _ => LogOrigin::Other,
-        }
+        })
     }
 
     /// Combines what this start has `found` with the entries of earlier runs that still apply.
     fn replace_substitute(
         &self,
         holder: &LogDirectory,
-        new: &NewReplica<'_>,
+        key: PartitionKey,
+        end: EndPosition,
         found: Option<Substitute>,
     ) {
-        let key = (new.topic_id, new.name.partition);
-        let has_returned = |it: &Substitute| it.original.is_some_and(|id| !self.is_absent(id));
-        // Such an original is in use again, or is reported as a stray.
-        self.substitutes.remove_losses(key, has_returned);
         // A list that began on yet another wrong disk does not name the real original.
         let has_newer_disk = self.directories.iter().flatten().any(|it| {
             self.newer_run.is_some() && it.last_run() == self.newer_run && self.has_missed_run(it)
@@ -179,10 +196,9 @@ impl Origins<'_> {
         let earlier = self
             .substitutes
             .pending(key)
-            .filter(|it| !has_returned(it) && !has_newer_disk);
+            .filter(|it| !self.has_original(it) && !has_newer_disk);
         let is_same_log = |it: &Substitute| {
-            it.is_unchanged(holder.end_position(&new.name))
-                && (it.original.is_some() || !self.has_missed_run(holder))
+            it.is_unchanged(end) && (it.original.is_some() || !self.has_missed_run(holder))
         };
         let pending = match found {
             Some(found) => {
@@ -204,6 +220,7 @@ impl Replicas {
         let (local, image) = (self.shared.id, self.shared.image.load());
         let history = image.directory_history(local);
         Origins {
+            is_replaced: matches!(history.age, DirectoryAge::Replaced(_)),
             missed_epoch: (history.age == DirectoryAge::Returned).then_some(history.run),
             local,
             directories,

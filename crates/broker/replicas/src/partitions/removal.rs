@@ -22,8 +22,9 @@ use protocol::messages::offset_for_leader_epoch::{
     EpochEndOffset, OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse,
     OffsetForLeaderPartition, OffsetForLeaderTopic,
 };
-use types::{BrokerId, Instant, LeaderEpoch, Now, Offset, PartitionIndex, TopicId};
+use types::{BrokerId, Instant, LeaderEpoch, Now, Offset, TopicId};
 
+use crate::PartitionKey;
 use crate::disks::checkpoints::on_checkpoint_error;
 use crate::monitoring::losses::Elections;
 use crate::runtime::calls::LANE_REPAIR;
@@ -40,8 +41,6 @@ const BACKOFF_MIN: Duration = Duration::from_millis(50);
 const BACKOFF_MAX: Duration = Duration::from_secs(10);
 const OVERDUE_AFTER: Duration = Duration::from_secs(120);
 const CHECK_EVENT: TimerEvent = TimerEvent::Task(Task::RemovedLogs);
-
-type PartitionKey = (TopicId, PartitionIndex);
 
 /// The logs that await a confirmation.
 #[derive(Debug, Default)]

@@ -11,24 +11,20 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use metadata::{ACCEPTED_LOGS_SETTING, ConfigResource, Delta, Image, PartitionRegistration};
 use partition_log::{EndPosition, LogDirectory};
-use types::{
-    BrokerEpoch, BrokerId, DirectoryId, LeaderEpoch, Offset, PartitionIndex, TopicId,
-    TopicPartition,
-};
+use types::{BrokerEpoch, BrokerId, DirectoryId, LeaderEpoch, Offset, TopicId, TopicPartition};
 
 use super::HostedPartition;
+use crate::PartitionKey;
 use crate::locked;
 use crate::runtime::sync::Mutex;
-
-type PartitionKey = (TopicId, PartitionIndex);
 
 /// Why a log stands in for another.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Cause {
-    /// It is empty or a former log, and the assigned directory is gone. That volume may just not be
-    /// mounted.
+    /// The log is empty or a former one, and the assigned directory is gone. That volume may just
+    /// not be mounted.
     MissingDirectory,
-    /// It ends below the offsets that were checkpointed for it.
+    /// The log ends below the offsets that were checkpointed for it.
     MissingEnd,
     /// The broker has used another copy since it last used this one.
     OlderCopy,
@@ -115,6 +111,8 @@ struct State {
     /// The replicas that had left this broker before a restore. They show that a partition that is
     /// in no backup had a log.
     moves: BTreeSet<PartitionKey>,
+    /// The leaderless partitions whose log is back after a run without its directory.
+    returned: BTreeSet<PartitionKey>,
     /// The leader epochs in which this run has requested rewinds.
     rewinds: BTreeMap<PartitionKey, LeaderEpoch>,
     /// Whether any metadata has been applied.
@@ -127,7 +125,7 @@ struct State {
 
 impl State {
     fn len(&self) -> usize {
-        self.pending.len() + self.losses.len() + self.moves.len()
+        self.pending.len() + self.losses.len() + self.moves.len() + self.returned.len()
     }
 
     fn add_loss(&mut self, key: PartitionKey, loss: Substitute) {
@@ -153,6 +151,18 @@ impl Substitutes {
         locked(&self.state).moves.contains(&key)
     }
 
+    pub(crate) fn has_returned(&self, key: PartitionKey) -> bool {
+        locked(&self.state).returned.contains(&key)
+    }
+
+    pub(super) fn set_returned(&self, key: PartitionKey, has_returned: bool) {
+        let mut state = locked(&self.state);
+        state.has_changed |= match has_returned {
+            true => state.returned.insert(key),
+            false => state.returned.remove(&key),
+        };
+    }
+
     pub(super) fn add_move(&self, key: PartitionKey) {
         let mut state = locked(&self.state);
         state.has_changed |= state.moves.insert(key);
@@ -172,12 +182,12 @@ impl Substitutes {
             .into_iter()
             .rfind(|it| it.original.is_some())?;
         let is_unchanged = match holders.iter().find(|(index, _)| Some(*index) == assigned) {
-            Some((_, holder)) => substitute.is_unchanged(holder.end_position(name)),
+            Some((_, holder)) => substitute.is_unchanged(holder.end_position(name).ok()?),
             None => assigned.is_some() || self.pending(key).is_some(),
         };
         let others = holders.iter().filter(|(index, _)| Some(*index) != assigned);
         let (end, index) = others
-            .map(|(index, it)| (it.end_position(name), *index))
+            .filter_map(|(index, it)| Some((it.end_position(name).ok()?, *index)))
             .max()?;
         (is_unchanged && end > substitute.end).then_some(index)
     }
@@ -207,6 +217,9 @@ impl Substitutes {
         partition: &PartitionRegistration,
     ) {
         let key = (hosted.topic_id, hosted.name.partition);
+        if partition.has_leader() {
+            self.set_returned(key, false);
+        }
         let Some(mut substitute) = self.pending(key) else {
             return;
         };
@@ -251,11 +264,13 @@ impl Substitutes {
             state
                 .moves
                 .retain(|key| image.partition(key.0, key.1).is_some());
-            state.pending.retain(|key, _| {
+            let is_hosted = |key: &PartitionKey| {
                 image
                     .partition(key.0, key.1)
                     .is_some_and(|it| it.replicas.contains(&local))
-            });
+            };
+            state.pending.retain(|key, _| is_hosted(key));
+            state.returned.retain(is_hosted);
         }
         let cluster = ConfigResource::all_brokers();
         let is_accepted = delta

@@ -59,7 +59,7 @@ pub struct OpenTransaction {
 }
 
 impl OpenTransaction {
-    fn from_producer(producer: &ProducerView) -> Option<Self> {
+    pub(super) fn from_producer(producer: &ProducerView) -> Option<Self> {
         Some(Self {
             producer_id: producer.producer_id,
             producer_epoch: producer.producer_epoch,
@@ -82,7 +82,10 @@ impl HostedPartition {
         bumps_epoch: bool,
     ) -> Result<Option<VerificationGuard>, AppendFailure> {
         let mut hosted = self.lock();
-        if hosted.is_retired || !matches!(hosted.replica.role(), Role::Leader(_)) {
+        if hosted.is_retired
+            || !matches!(hosted.replica.role(), Role::Leader(_))
+            || hosted.awaits_outcome(batch.producer_id)
+        {
             return Err(AppendFailure::Rejected(AppendRejection::NotLeader));
         }
         let producers = hosted.log.producers().map_err(AppendFailure::Log)?;
@@ -172,7 +175,11 @@ impl PartitionState {
         origin: AppendOrigin,
         verification: Verification,
     ) -> Result<SequenceOutcome, AppendFailure> {
-        if append.transactional && self.has_lost_marker(append.producer_id) {
+        let id = append.producer_id;
+        if append.transactional
+            && (self.has_lost_marker(id)
+                || origin == AppendOrigin::Client && self.awaits_outcome(id))
+        {
             return Err(AppendFailure::Rejected(AppendRejection::NotLeader));
         }
         let producers = self.log.producers().map_err(AppendFailure::Log)?;
@@ -183,7 +190,6 @@ impl PartitionState {
         if is_fenced || matches!(outcome, Ok(SequenceOutcome::Duplicate { .. })) {
             return outcome.map_err(AppendFailure::Sequence);
         }
-        let id = append.producer_id;
         if append.transactional && !producers.has_open_transaction(id, append.producer_epoch) {
             if self.verifications.predates_leader_change(verification) {
                 return Err(AppendFailure::Rejected(AppendRejection::NotLeader));

@@ -20,6 +20,7 @@ use protocol::messages::assign_replicas_to_dirs::{
 };
 use types::{BrokerId, DirectoryId, Now, PartitionIndex, TopicId};
 
+use crate::PartitionKey;
 use crate::Replicas;
 use crate::locked;
 use crate::monitoring::events::Explanations;
@@ -30,8 +31,6 @@ use crate::runtime::sync::Mutex;
 
 /// Maximum number of replicas per request, as in Kafka.
 const REPLICAS_PER_REQUEST_MAX: usize = 2250;
-
-type PartitionKey = (TopicId, PartitionIndex);
 
 /// A reason why a replica temporarily must not lead.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]

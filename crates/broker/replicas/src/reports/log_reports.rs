@@ -8,17 +8,16 @@ use std::ops::Bound;
 use metadata::PartitionRegistration;
 use partition_log::{LogError, PartitionLog};
 use protocol::messages::broker_heartbeat::LogEnd;
-use types::{BrokerId, LeaderEpoch, Offset, PartitionIndex, TopicId};
+use types::{BrokerId, LeaderEpoch, Offset};
 
+use crate::PartitionKey;
 use crate::locked;
 use crate::partitions::HostedPartition;
-use crate::partitions::substitutes::Substitute;
+use crate::partitions::substitutes::{Substitute, Substitutes};
 use crate::runtime::sync::Mutex;
 
 /// Maximum number of reports in one heartbeat, at 37 bytes each.
 const REPORTS_PER_HEARTBEAT: usize = 10_000;
-
-type PartitionKey = (TopicId, PartitionIndex);
 
 /// The reports of one broker. A leaf lock, so heartbeats wait for neither a partition nor a disk.
 #[derive(Debug, Default)]
@@ -46,7 +45,7 @@ impl LogReports {
         hosted: &HostedPartition,
         partition: &PartitionRegistration,
         epoch_ahead: Option<LeaderEpoch>,
-        substitute: Option<Substitute>,
+        substitutes: &Substitutes,
     ) {
         let key = (hosted.topic_id, hosted.name.partition);
         if epoch_ahead.is_none() && !partition.needs_log_report(local) {
@@ -82,7 +81,10 @@ impl LogReports {
             last_epoch,
             end_offset: end_offset.0,
             has_lost_files,
-            is_old_duplicate: substitute.is_some_and(Substitute::is_old_duplicate),
+            has_returned: substitutes.has_returned(key),
+            is_old_duplicate: substitutes
+                .pending(key)
+                .is_some_and(Substitute::is_old_duplicate),
         };
         let mut state = locked(&self.state);
         state.reports.insert(key, report);
@@ -135,6 +137,7 @@ fn read_log_end(log: &mut PartitionLog) -> Result<(LeaderEpoch, Offset), LogErro
 
 #[cfg(test)]
 mod tests {
+    use types::PartitionIndex;
     use types::Uuid;
 
     use super::*;

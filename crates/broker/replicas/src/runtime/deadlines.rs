@@ -88,6 +88,7 @@ impl TimerEvent {
                 | Task::RemovedLogs
                 | Task::Tiering
                 | Task::Transactions
+                | Task::TransactionOutcomes
                 | Task::Coordinators,
             ) => true,
         }
@@ -151,6 +152,8 @@ pub enum Task {
     Tiering,
     /// Checks for hanging transactions.
     Transactions,
+    /// Asks the coordinators about the transactions whose markers may be lost.
+    TransactionOutcomes,
     /// Handles coordinator timeouts, and continues loading coordinator partitions.
     Coordinators,
 }

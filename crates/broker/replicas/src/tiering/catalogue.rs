@@ -103,9 +103,7 @@ impl Shard {
         let partition = image
             .partition(self.topic_id, self.index)
             .filter(|it| it.has_leader())?;
-        partition
-            .last_unclean_epoch
-            .max(Some(image.last_rollback()))
+        Some(image.last_loss(partition))
     }
 
     pub(super) fn leader(self, image: &Image) -> BrokerId {

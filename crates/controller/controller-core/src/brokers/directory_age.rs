@@ -11,7 +11,7 @@ use metadata::{
     BrokerRegistration, DirectoryAge, DirectoryHistory, Image, PartitionRegistration, Record,
     StampCheck,
 };
-use types::{BrokerEpoch, BrokerId, Timestamp};
+use types::{BrokerEpoch, BrokerId, DirectoryId, Timestamp};
 
 use super::heartbeat::Heartbeat;
 use super::register::BrokerRegistrationRequest;
@@ -30,7 +30,7 @@ pub(super) fn registration_records(
         return Vec::new();
     }
     let previous = request
-        .previous_epoch(image)
+        .previous_broker_epoch
         .unwrap_or(BrokerEpoch::UNRECORDED);
     let is_mismatch =
         predecessor.is_some_and(|it| ![it.epoch, BrokerEpoch::UNRECORDED].contains(&previous));
@@ -48,6 +48,11 @@ pub(super) fn registration_records(
         if request.stored_runs.is_some() && history.reporter != request.incarnation_id {
             history.run = predecessor.map_or(history.run, |it| history.last_run(it));
             history.reporter = request.incarnation_id;
+            history.directory = request
+                .log_dirs
+                .first()
+                .copied()
+                .filter(|_| request.log_dirs.len() == 1);
         }
         if is_mismatch || is_rolled_back {
             // A snapshot that is restored after a reboot looks like a machine crash.
@@ -98,21 +103,25 @@ fn age_if_exchanged(
     predecessor: &BrokerRegistration,
     history: &DirectoryHistory,
 ) -> Option<DirectoryAge> {
-    // Metadata versions before 3.7-IV2 store no directories.
-    let is_known = |id| predecessor.log_dirs.is_empty() || predecessor.log_dirs.contains(id);
+    let only = history
+        .directory
+        .filter(|_| history.reporter == predecessor.incarnation_id);
+    let is_known = |id: &DirectoryId| match predecessor.log_dirs.is_empty() {
+        true => only.is_none_or(|it| it == *id),
+        false => predecessor.log_dirs.contains(id),
+    };
     let has_other_disks = !request.log_dirs.iter().any(is_known);
     let stored = request.stored_runs.iter().flat_map(|it| &it.epochs);
-    let mut used = stored
+    let used = stored
         .zip(&request.log_dirs)
         .filter(|it| *it.0 > BrokerEpoch::UNRECORDED);
     // A directory that the predecessor lacked may just have been offline.
     let epochs = used
-        .clone()
         .filter(|(_, id)| has_other_disks || is_known(id))
         .map(|(epoch, _)| *epoch);
     let (oldest, newest) = (epochs.clone().min(), epochs.max());
     // The broker may have kept running after such a copy was made.
-    let is_live_copy = request.previous_epoch(image) == Some(BrokerEpoch::COPIED);
+    let is_live_copy = request.previous_broker_epoch == Some(BrokerEpoch::COPIED);
     let awaited = history.age.newer_epoch();
     if awaited.is_some() && has_never_caught_up(image, request.id) {
         return Some(match oldest == awaited && !is_live_copy {
@@ -136,8 +145,7 @@ fn age_if_exchanged(
         partitions(image)
             .any(|it| it.replicas.contains(&request.id) && it.has_no_complete_replica())
     };
-    let has_returned = history.age == DirectoryAge::Returned || used.any(|(_, id)| !is_known(id));
-    (has_returned && is_waiting()).then_some(DirectoryAge::Returned)
+    (history.age == DirectoryAge::Returned && is_waiting()).then_some(DirectoryAge::Returned)
 }
 
 /// Returns whether a broker's logs are not known to have been complete in its latest run.

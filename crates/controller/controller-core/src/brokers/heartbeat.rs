@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use metadata::records::BrokerRegistrationChangeRecord;
-use metadata::{BrokerRegistration, Record, RewoundLog};
+use metadata::{BrokerRegistration, Record};
 use types::{BrokerEpoch, BrokerId, DirectoryId, Offset, Timestamp};
 
 use super::directories::append_directory_failure_records;
@@ -14,6 +14,7 @@ use crate::decision::Decision;
 use crate::partitions::leadership::{
     BrokerTransition, leads_any_partition, update_affected_partitions,
 };
+use crate::partitions::rewind::{RewindRequests, rewind_records};
 use crate::policy::Cluster;
 
 /// Value of the `in_controlled_shutdown` field in `BrokerRegistrationChangeRecord`.
@@ -30,9 +31,7 @@ pub struct Heartbeat {
     pub wants_shutdown: bool,
     /// Whether all log directories have stored `broker_epoch` and `wants_shutdown`.
     pub has_stored_run: bool,
-    pub rewound_logs: Vec<RewoundLog>,
-    /// The time of the decision.
-    pub now: Timestamp,
+    pub rewound_logs: RewindRequests,
     /// The broker's failed log directories.
     pub offline_log_dirs: Vec<DirectoryId>,
     /// Log directories that accept no new replicas, or `None` if the request version lacks the
@@ -93,6 +92,7 @@ pub fn decide_heartbeat(
     cluster: Cluster<'_>,
     heartbeat: &Heartbeat,
     liveness: Liveness,
+    now: Timestamp,
 ) -> Result<Decision<HeartbeatOutcome>, StaleBrokerEpoch> {
     let broker = check_broker_epoch(cluster.image, heartbeat.broker, heartbeat.broker_epoch)?;
     let is_caught_up = heartbeat.metadata_offset >= broker.registered_at;
@@ -103,9 +103,7 @@ pub fn decide_heartbeat(
     append_directory_failure_records(cluster, broker, &heartbeat.offline_log_dirs, &mut records);
     // A rewind must precede the elections too.
     if records.is_empty() {
-        records = cluster
-            .image
-            .rewind_records(broker.id, &heartbeat.rewound_logs, heartbeat.now);
+        records = rewind_records(cluster.image, broker.id, &heartbeat.rewound_logs, now);
     }
     if !records.is_empty() {
         let outcome = HeartbeatOutcome {

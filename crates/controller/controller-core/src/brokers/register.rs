@@ -47,14 +47,14 @@ pub struct StoredRuns {
 }
 
 impl BrokerRegistrationRequest {
-    /// Returns the broker's previous epoch. Log directories that show a crash in a run that has
-    /// ended with a shutdown are a copy.
-    pub(super) fn previous_epoch(&self, image: &Image) -> Option<BrokerEpoch> {
+    /// Corrects the previous epoch if the log directories are a copy: they show a crash in a run
+    /// that has ended with a shutdown.
+    fn with_verified_epoch(mut self, image: &Image) -> Self {
         let crashed = self.stored_runs.as_ref().and_then(|it| it.crashed_epoch);
-        match crashed == Some(image.directory_history(self.id).shutdown) {
-            true => Some(BrokerEpoch::COPIED),
-            false => self.previous_broker_epoch,
+        if crashed == Some(image.directory_history(self.id).shutdown) {
+            self.previous_broker_epoch = Some(BrokerEpoch::COPIED);
         }
+        self
     }
 }
 
@@ -144,8 +144,9 @@ pub fn decide_register_broker(
     request: &BrokerRegistrationRequest,
     context: RegistrationContext<'_>,
 ) -> Result<Decision<RegistrationOutcome>, RegistrationError> {
-    check_request(cluster, request, context.registered)?;
     let image = cluster.image;
+    let request = &request.clone().with_verified_epoch(image);
+    check_request(cluster, request, context.registered)?;
     let existing = image.broker(request.id).map(|it| &**it);
     let same_incarnation =
         existing.filter(|existing| existing.incarnation_id == request.incarnation_id);
@@ -173,17 +174,16 @@ pub fn decide_register_broker(
     let mut lost_data = is_rolled_back;
     if is_rolled_back {
         append_rollback_records(cluster, request.id, rollback, &mut records);
-        if let Some((rollback, stamp)) = rollback.zip(request.stamp) {
-            records.extend(rollback.records(image, request.id, stamp.applied_rollback));
+        if let Some(rollback) = rollback {
+            records.extend(rollback.records(image, request.id));
         } else if let Some(stamp) = request.stamp {
-            records.extend(image.lost_rollback_record(stamp.applied_rollback));
             let bound = image.first_producer_id_after_rollback();
             records.extend(image.restored_topic_records(request.id, stamp.declared_at, bound));
         }
     } else if is_new_incarnation {
         let before = existing.map(|existing| existing.epoch);
         let epoch_mismatch = request
-            .previous_epoch(image)
+            .previous_broker_epoch
             .is_some_and(|previous| Some(previous) != before);
         let may_have_lost_data = existing.is_none() || epoch_mismatch;
         lost_data = may_have_lost_data && existing.is_some();
@@ -246,7 +246,7 @@ fn check_request(
     let image = cluster.image;
     if let Some(existing) = image.broker(request.id)
         && existing.incarnation_id != request.incarnation_id
-        && !may_replace(existing, request.previous_epoch(image), registered)
+        && !may_replace(existing, request.previous_broker_epoch, registered)
     {
         return Err(RegistrationError::DuplicateBrokerRegistration(request.id));
     }

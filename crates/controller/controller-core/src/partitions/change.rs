@@ -265,9 +265,7 @@ impl<'a> PartitionChange<'a> {
             self.in_sync = intact;
         } else if let Some(&last) = lost.first() {
             self.in_sync = vec![last];
-            if self.replicas.len() > 1 || self.cluster.image.has_unaccepted_rollback() {
-                self.leader_recovery_state = LeaderRecoveryState::Recovering;
-            }
+            self.leader_recovery_state = LeaderRecoveryState::Recovering;
         }
     }
 

@@ -18,6 +18,8 @@ pub struct LogReport {
     pub has_lost_files: bool,
     /// Whether the broker had a newer copy of the log in a directory that is now missing.
     pub is_old_duplicate: bool,
+    /// Whether the log's directory is back after a run without it.
+    pub has_returned: bool,
 }
 
 impl LogReport {

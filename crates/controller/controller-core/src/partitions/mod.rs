@@ -13,5 +13,6 @@ pub(crate) mod min_isr;
 pub(crate) mod reassignment;
 pub(crate) mod recall;
 pub(crate) mod recovery;
+pub(crate) mod rewind;
 pub(crate) mod rollback;
 pub(crate) mod sweep;

@@ -291,14 +291,15 @@ impl Comparison<'_> {
         };
         let last_leader = self.partition.last_leader();
         // A replica that is corrected before the last leader may have been out of sync.
-        let may_lag = |id| match image.directory_age(id) {
-            DirectoryAge::Current => false,
-            DirectoryAge::Returned | DirectoryAge::Replaced(_)
-                if last_leader.is_some_and(is_empty) =>
-            {
-                true
-            }
-            _ => last_leader.is_some_and(has_older_copy),
+        let may_lag = |id| {
+            let age = image.directory_age(id);
+            let has_returned = matches!(age, DirectoryAge::Returned | DirectoryAge::Replaced(_))
+                || !image.has_unaccepted_rollback()
+                    && self.report(id).is_some_and(|it| it.has_returned);
+            last_leader.is_some_and(|leader| {
+                has_returned && is_empty(leader)
+                    || (has_returned || !age.is_current()) && has_older_copy(leader)
+            })
         };
         replicas
             .iter()

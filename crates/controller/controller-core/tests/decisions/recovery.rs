@@ -55,6 +55,7 @@ impl Fixture {
             end_offset: Offset(end_offset),
             has_lost_files: false,
             is_old_duplicate: false,
+            has_returned: false,
         }
     }
 

@@ -12,7 +12,7 @@ use controller_core::{
     decide_register_controller, decide_unregister_broker, decide_unregister_controller,
 };
 use environment::Reply;
-use metadata::{Endpoint, FeatureRange, HistoryStamp, Image, RewoundLog, SecurityProtocol};
+use metadata::{Endpoint, FeatureRange, HistoryStamp, Image, SecurityProtocol};
 use metadata_store::{SessionEpoch, Store};
 use protocol::ErrorCode;
 use protocol::messages::allocate_producer_ids::{
@@ -270,12 +270,14 @@ impl Decide for BrokerHeartbeatRequest {
                 || context.sessions.has_stale_metadata(broker, context.image),
             wants_shutdown: self.want_shut_down,
             has_stored_run: self.has_stored_run,
-            rewound_logs: Vec::from_iter(self.rewound_logs.iter().map(|it| RewoundLog {
-                topic: it.topic_id,
-                partition: PartitionIndex(it.partition_index),
-                leader_epoch: LeaderEpoch(it.leader_epoch),
-            })),
-            now: context.now.wall,
+            rewound_logs: self
+                .rewound_logs
+                .iter()
+                .map(|it| {
+                    let key = (it.topic_id, PartitionIndex(it.partition_index));
+                    (key, LeaderEpoch(it.leader_epoch))
+                })
+                .collect(),
             offline_log_dirs: self.offline_log_dirs.clone(),
             cordoned_log_dirs: self.cordoned_log_dirs.clone(),
         };
@@ -284,7 +286,7 @@ impl Decide for BrokerHeartbeatRequest {
             shutdown_offset: context.sessions.shutdown_offset(broker),
             lowest_active_offset: context.sessions.lowest_active_offset(context.image),
         };
-        match decide_heartbeat(context.cluster(), &heartbeat, liveness) {
+        match decide_heartbeat(context.cluster(), &heartbeat, liveness, context.now.wall) {
             Ok(decision) => {
                 let outcome = decision.outcome;
                 let response = BrokerHeartbeatResponse {

@@ -153,8 +153,7 @@ impl StoppedLog {
                 ..BrokerRegistrationChangeRecord::default()
             })
         }));
-        let previous = self.image.applied_rollback();
-        records.extend(rollback.records(&self.image, survivor, previous));
+        records.extend(rollback.records(&self.image, survivor));
         self.image.level().restrict_all(records)
     }
 

@@ -7,6 +7,7 @@ use types::{
 };
 
 use super::brokers::MIGRATING_DIRECTORY;
+use crate::Rewind;
 use crate::sorted_map::SortedMap;
 
 /// Whether the leader of a partition may have lost committed records (KIP-704).
@@ -44,9 +45,10 @@ pub struct PartitionRegistration {
     /// Incremented whenever a leader is set, even the same one.
     pub leader_epoch: LeaderEpoch,
     pub leader_recovery_state: LeaderRecoveryState,
-    /// The leader epoch of the last unclean election. Kafka and releases before 0.4.0 omit it from
-    /// their snapshots.
+    /// The leader epoch of the last unclean election. Kafka and releases before 0.4.0 omit it and
+    /// `last_rewind` from their snapshots.
     pub last_unclean_epoch: Option<LeaderEpoch>,
+    pub last_rewind: Rewind,
     /// Incremented on every change to the partition.
     pub partition_epoch: PartitionEpoch,
 }

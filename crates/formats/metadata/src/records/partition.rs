@@ -33,6 +33,10 @@ pub struct PartitionRecord {
     pub last_known_elr: Option<Vec<i32>>,
     /// `LastUncleanEpoch`, int32, versions 0+, tag 18519, default -1.
     pub last_unclean_epoch: i32,
+    /// `RewindEpoch`, int32, versions 0+, tag 18520.
+    pub rewind_epoch: i32,
+    /// `RewindTimestamp`, int64, versions 0+, tag 18521.
+    pub rewind_timestamp: i64,
 }
 
 impl Default for PartitionRecord {
@@ -52,6 +56,8 @@ impl Default for PartitionRecord {
             eligible_leader_replicas: None,
             last_known_elr: None,
             last_unclean_epoch: -1,
+            rewind_epoch: 0,
+            rewind_timestamp: 0,
         }
     }
 }
@@ -89,6 +95,8 @@ impl Struct for PartitionRecord {
                 18519 => {
                     value.last_unclean_epoch = reader.i32("PartitionRecord.LastUncleanEpoch")?
                 }
+                18520 => value.rewind_epoch = reader.i32("PartitionRecord.RewindEpoch")?,
+                18521 => value.rewind_timestamp = reader.i64("PartitionRecord.RewindTimestamp")?,
                 _ => tags.skip(reader)?,
             }
         }
@@ -151,6 +159,16 @@ impl Struct for PartitionRecord {
         if self.last_unclean_epoch != -1 {
             let start = writer.begin_tag(&count, 18519);
             writer.i32(self.last_unclean_epoch);
+            writer.end_tag(start);
+        }
+        if self.rewind_epoch != 0 {
+            let start = writer.begin_tag(&count, 18520);
+            writer.i32(self.rewind_epoch);
+            writer.end_tag(start);
+        }
+        if self.rewind_timestamp != 0 {
+            let start = writer.begin_tag(&count, 18521);
+            writer.i64(self.rewind_timestamp);
             writer.end_tag(start);
         }
 

@@ -6,10 +6,11 @@ use std::sync::Arc;
 use codec::Text;
 use types::{
     BrokerEpoch, BrokerId, DirectoryId, LeaderEpoch, Offset, PartitionEpoch, PartitionIndex,
-    ProducerId, TopicId, TopicName,
+    ProducerId, Timestamp, TopicId, TopicName,
 };
 
 use super::ReplayErrorKind;
+use crate::Rewind;
 use crate::delta::{BrokerChange, Delta, PartitionChange, RemovalCause, TopicChange, TopicRemoval};
 use crate::image::brokers::{
     BrokerRegistration, ControllerRegistration, Endpoint, FeatureRange, MIGRATING_DIRECTORY,
@@ -272,6 +273,10 @@ impl ImageBuilder {
                 .as_deref()
                 .map(broker_ids)
                 .unwrap_or_default(),
+            last_rewind: Rewind {
+                epoch: LeaderEpoch(record.rewind_epoch),
+                time: Timestamp(record.rewind_timestamp),
+            },
             last_unclean_epoch: Some(LeaderEpoch(record.last_unclean_epoch)).filter(|it| it.0 >= 0),
             last_known_eligible_leaders: record
                 .last_known_elr
@@ -520,6 +525,7 @@ impl PartitionRegistration {
             last_unclean_epoch: is_unclean
                 .then_some(leader_epoch)
                 .or(self.last_unclean_epoch),
+            last_rewind: self.last_rewind,
             partition_epoch: self.partition_epoch.next(),
         })
     }

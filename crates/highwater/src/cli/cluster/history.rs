@@ -174,7 +174,7 @@ pub(super) fn accept_logs(cluster: &mut Cluster, output: &Output) -> Result<(), 
         time.to_string(),
     )];
     cluster.alter_configs(&Resource::AllBrokers, &change, ChangeMode::Apply)?;
-    let text = "accepted the logs of the running brokers, except those of offline partitions";
+    let text = "accepted the logs of the running brokers, except those that await an election";
     output.print_result(text, &json!({"accepted_at": time}))
 }
 

@@ -34,13 +34,19 @@ pub struct EndPosition {
 }
 
 impl LogDirectory {
-    /// Returns where a partition's files end, or the default if they cannot be listed.
-    #[must_use]
-    pub fn end_position(&self, partition: &TopicPartition) -> EndPosition {
-        let entries = self
-            .disk()
-            .list(&self.path().join(partition.to_string()))
-            .unwrap_or_default();
+    /// Returns where a partition's files end, or the default if there are none.
+    pub fn end_position(&self, partition: &TopicPartition) -> Result<EndPosition, LogError> {
+        let path = self.path().join(partition.to_string());
+        let entries = match self.disk().list(&path) {
+            Ok(entries) => entries,
+            Err(error) if error.kind() == std::io::ErrorKind::NotFound => Vec::new(),
+            Err(error) => {
+                return Err(LogError::storage(
+                    format!("listing {}", path.display()),
+                    error,
+                ));
+            }
+        };
         let ends = entries.iter().filter_map(|it| {
             let (segment, kind) = parse_file_name(&it.name)?;
             (kind == FileKind::Log).then_some(EndPosition {
@@ -48,7 +54,7 @@ impl LogDirectory {
                 bytes: it.len,
             })
         });
-        ends.max().unwrap_or_default()
+        Ok(ends.max().unwrap_or_default())
     }
 
     /// Returns whether a partition's directory only records that its log was lost or never written.

@@ -217,9 +217,8 @@ impl History {
             let age = |id| it.image().directory_age(id);
             let is_gone = |id: &BrokerId| {
                 logs[member_index(*id) - REPLICAS[0]].is_empty()
-                    || age(*id).newer_epoch().is_some()
-                    || !age(*id).is_current()
-                        && last_leader.is_some_and(|id| age(id).newer_epoch().is_some())
+                    || age(*id).is_outdated()
+                    || !age(*id).is_current() && last_leader.is_some_and(|id| age(id).is_outdated())
             };
             let are_all_gone = it.find_partition(TOPIC, 0).is_some_and(|partition| {
                 match it.image().has_unaccepted_rollback() {

@@ -64,14 +64,14 @@ fn describe(image: &Image) -> Vec<String> {
             Record::Config(it) if it.name.as_str() == "highwater.migration.id" => None,
             // Each controller adds a term.
             Record::Config(it) if it.name.as_str().starts_with("highwater.history.term.") => None,
-            // The epochs of the brokers change.
-            Record::Config(it)
-                if it
-                    .name
-                    .as_str()
-                    .starts_with("highwater.history.directories.") =>
-            {
-                None
+            // The epochs and incarnations of the brokers change.
+            Record::Config(it) if it.name.starts_with("highwater.history.directories.") => {
+                let broker = it.name.rsplit('.').next()?.parse().ok()?;
+                let history = image.directory_history(types::BrokerId(broker));
+                Some(format!(
+                    "{broker} {:?} {}",
+                    history.age, history.restored_at
+                ))
             }
             // A quorum adds the directories of its voters.
             Record::Config(it) if it.name.as_str().starts_with("highwater.history.voter.") => None,

@@ -215,6 +215,8 @@ pub(super) fn commit(
     let partition = OffsetCommitRequestPartition {
         partition_index: partition,
         committed_offset: offset,
+        // The offsets are counters, which a loss of records must not limit to the end of the log.
+        committed_leader_epoch: i32::MAX,
         ..OffsetCommitRequestPartition::default()
     };
     let topic = OffsetCommitRequestTopic {

@@ -172,6 +172,7 @@ mod tests {
                 commit_timestamp: Timestamp(1_000),
                 expire_timestamp,
                 topic_id: Uuid::ZERO,
+                history: Default::default(),
             }),
         }
     }

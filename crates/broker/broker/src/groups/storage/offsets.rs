@@ -4,9 +4,9 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use codec::{DecodeError, EncodeError, Reader, Text};
-use group_core::{CommittedOffset, GroupId, GroupRecord};
+use group_core::{CommittedOffset, GroupId, GroupRecord, LogVersion, OffsetHistory};
 use protocol::Message;
-use protocol::records::group::offset_commit::{OffsetCommitKey, OffsetCommitValue};
+use protocol::records::group::offset_commit::{EarlierOffset, OffsetCommitKey, OffsetCommitValue};
 use protocol::records::{decode_value, encode_key, encode_value};
 use types::{LeaderEpoch, Offset, PartitionIndex, Timestamp, TopicName};
 
@@ -56,6 +56,7 @@ fn encode_offset(offset: &CommittedOffset) -> Result<Bytes, EncodeError> {
     } else {
         value.leader_epoch = offset.leader_epoch.0;
         value.topic_id = offset.topic_id;
+        write_history(&offset.history, &mut value);
     }
     encode_value(
         &value,
@@ -76,5 +77,37 @@ fn committed_offset(value: OffsetCommitValue) -> CommittedOffset {
         expire_timestamp: (value.expire_timestamp >= 0)
             .then_some(Timestamp(value.expire_timestamp)),
         topic_id: value.topic_id,
+        history: read_history(&value),
+    }
+}
+
+fn write_history(history: &OffsetHistory, value: &mut OffsetCommitValue) {
+    if let Some(log) = history.log {
+        value.partition_leader_epoch = log.leader_epoch.0;
+        value.rewind_epoch = log.rewind_epoch.0;
+    }
+    let earlier = history.earlier.iter().map(|(offset, log)| EarlierOffset {
+        offset: offset.0,
+        partition_leader_epoch: log.leader_epoch.0,
+        rewind_epoch: log.rewind_epoch.0,
+    });
+    value.earlier_offsets = earlier.collect();
+}
+
+fn read_history(value: &OffsetCommitValue) -> OffsetHistory {
+    let version = |leader, rewind| LogVersion {
+        leader_epoch: LeaderEpoch(leader),
+        rewind_epoch: LeaderEpoch(rewind),
+    };
+    let earlier = value.earlier_offsets.iter().map(|it| {
+        (
+            Offset(it.offset),
+            version(it.partition_leader_epoch, it.rewind_epoch),
+        )
+    });
+    OffsetHistory {
+        log: (value.partition_leader_epoch >= 0)
+            .then(|| version(value.partition_leader_epoch, value.rewind_epoch)),
+        earlier: earlier.collect(),
     }
 }

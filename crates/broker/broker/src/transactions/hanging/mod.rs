@@ -6,6 +6,7 @@
 //! lookups at the same coordinators prove that it is hanging, and its producer has not written to
 //! the partition since the last lookup began.
 
+mod outcomes;
 pub(crate) mod unfiltered;
 mod verdict;
 
@@ -21,7 +22,7 @@ use protocol::Request;
 use protocol::messages::describe_transactions::{
     DescribeTransactionsRequest, DescribeTransactionsResponse,
 };
-use protocol::messages::list_transactions::{ListTransactionsRequest, ListTransactionsResponse};
+use protocol::messages::list_transactions::ListTransactionsResponse;
 use replicas::partitions::{HostedPartition, OpenTransaction};
 use replicas::runtime::calls::{CallIds, Calls, LANE_TRANSACTIONS};
 use replicas::runtime::context::Context;
@@ -76,6 +77,7 @@ struct State {
     /// Transactions that the last lookup found to be hanging, with the coordinators at that time.
     suspected: BTreeMap<TransactionKey, CoordinatorLeaders>,
     lookup: Option<Lookup>,
+    next_outcome_lookup: Instant,
     /// Number of locally led partitions whose oldest transaction is late.
     late_partitions: usize,
     /// The last broker that was logged as lacking transaction support.
@@ -123,30 +125,6 @@ struct CoordinatorQuery {
 }
 
 impl CoordinatorQuery {
-    /// Sends a request to the coordinator. If it fails, the lookup never completes.
-    fn send<R, F>(
-        self,
-        hanging_transactions: &HangingTransactions,
-        cx: &mut Context<'_>,
-        request: R,
-        on_response: F,
-    ) where
-        R: Request + Debug + Send + Sync + 'static,
-        F: FnOnce(&HangingTransactions, &mut Context<'_>, R::Response) + Send + 'static,
-    {
-        let (shared, timeout) = (&hanging_transactions.shared, CHECK_INTERVAL / 2);
-        let image = shared.image.load();
-        let target = shared.broker_target(&image, self.coordinator, LANE_TRANSACTIONS, timeout);
-        let Some(target) = target else { return };
-        hanging_transactions
-            .calls
-            .send(cx, target, request, move |this, cx, response| {
-                if let Ok(response) = response {
-                    on_response(this, cx, response);
-                }
-            });
-    }
-
     /// Returns the lookup that this query belongs to, unless a newer one has replaced it.
     fn lookup(self, state: &mut State) -> Option<&mut Lookup> {
         let lookup = state.lookup.as_mut();
@@ -183,6 +161,10 @@ impl HangingTransactions {
         self.shared.deadlines.schedule(at, event, cx.out);
         let (open, late_partitions) =
             local_open_transactions(&self.shared, &self.replicas, cx.now.wall);
+        if !open.is_empty() {
+            // The election may have found the partition stalled, or without its remote records.
+            self.look_up_outcomes(cx);
+        }
         let mut state = locked(&self.state);
         state.late_partitions = late_partitions;
         state.warn_about_downgraded_broker(&self.shared, !open.is_empty());
@@ -199,11 +181,12 @@ impl HangingTransactions {
             state.lookup = None;
             return;
         }
-        let Some(coordinators) = current_coordinators(&self.shared) else {
-            return;
-        };
+        let coordinators = coordinator_leaders(&self.shared);
         let waiting: BTreeSet<_> = coordinators.values().map(|(leader, _)| *leader).collect();
-        let producers: BTreeSet<_> = suspects.iter().map(|it| it.0.producer_id.0).collect();
+        if waiting.contains(&BrokerId::NONE) {
+            return;
+        }
+        let request = unfiltered::list_request(suspects.iter().map(|it| it.0.producer_id));
         let started = cx.now.instant;
         state.lookup = Some(Lookup {
             started_at: started,
@@ -217,22 +200,38 @@ impl HangingTransactions {
             return self.evaluate_lookup(cx);
         }
         for coordinator in waiting {
-            // Include all real states, because on a Kafka broker `UNFILTERED` alone is an unknown
-            // state and matches nothing.
-            let states = transaction_core::State::names().chain([UNFILTERED]);
-            let request = ListTransactionsRequest {
-                state_filters: states.map(Text::from).collect(),
-                producer_id_filters: producers.iter().copied().collect(),
-                ..ListTransactionsRequest::default()
-            };
             let query = CoordinatorQuery {
                 lookup_started_at: started,
                 coordinator,
             };
-            query.send(self, cx, request, move |this, cx, response| {
-                this.on_transactions_listed(cx, query, &response);
-            });
+            self.send(
+                cx,
+                coordinator,
+                request.clone(),
+                move |this, cx, response| {
+                    this.on_transactions_listed(cx, query, &response);
+                },
+            );
         }
+    }
+
+    /// Sends a request to a coordinator. If it fails, the lookup never completes.
+    fn send<R, F>(&self, cx: &mut Context<'_>, coordinator: BrokerId, request: R, on_response: F)
+    where
+        R: Request + Debug + Send + Sync + 'static,
+        F: FnOnce(&Self, &mut Context<'_>, R::Response) + Send + 'static,
+    {
+        let (image, timeout) = (self.shared.image.load(), CHECK_INTERVAL / 2);
+        let target = self
+            .shared
+            .broker_target(&image, coordinator, LANE_TRANSACTIONS, timeout);
+        let Some(target) = target else { return };
+        self.calls
+            .send(cx, target, request, move |this, cx, response| {
+                if let Ok(response) = response {
+                    on_response(this, cx, response);
+                }
+            });
     }
 
     fn on_transactions_listed(
@@ -274,7 +273,7 @@ impl HangingTransactions {
         let ids = transactional_ids.clone();
         transactional_ids.push(Text::from(UNFILTERED));
         let request = DescribeTransactionsRequest { transactional_ids };
-        query.send(self, cx, request, move |this, cx, response| {
+        self.send(cx, query.coordinator, request, move |this, cx, response| {
             if let Some(descriptions) = extract_descriptions(&ids, &response) {
                 this.complete_query(cx, query, descriptions);
             }
@@ -304,7 +303,7 @@ impl HangingTransactions {
 
     /// Evaluates a completed lookup and ends the transactions that it confirms as hanging.
     fn evaluate_lookup(&self, cx: &mut Context<'_>) {
-        let current = current_coordinators(&self.shared);
+        let current = coordinator_leaders(&self.shared);
         let image = self.shared.image.load();
         let mut state = locked(&self.state);
         let Some(lookup) = state
@@ -313,7 +312,7 @@ impl HangingTransactions {
         else {
             return;
         };
-        if current.as_ref() != Some(&lookup.coordinators) {
+        if current != lookup.coordinators {
             return;
         }
         let mut hanging = Vec::new();
@@ -330,12 +329,7 @@ impl HangingTransactions {
             };
             let before = state.suspected.insert(key, lookup.coordinators.clone());
             if before.as_ref() == Some(&lookup.coordinators) {
-                // A backup that lacks the marker may lack some of the records too.
-                let restored = image.topics_restored_since(key.producer_id);
-                let is_restored = restored
-                    .iter()
-                    .any(|it| it == partition.0 || it == TRANSACTION_STATE);
-                hanging.push((key, transaction, committed && !is_restored));
+                hanging.push((key, transaction, committed));
             }
         }
         drop((state, image));
@@ -355,6 +349,16 @@ impl HangingTransactions {
         transaction: &OpenTransaction,
         committed: bool,
     ) {
+        // A backup that lacks the marker may lack some of the records too.
+        let restored = self
+            .shared
+            .image
+            .load()
+            .topics_restored_since(transaction.producer_id);
+        let is_restored = restored
+            .iter()
+            .any(|it| it == hosted.name.topic.as_str() || it == TRANSACTION_STATE);
+        let committed = committed && !is_restored;
         let mut ended = false;
         if hosted.name.topic.as_str() == CONSUMER_OFFSETS {
             let end = TransactionEnd {
@@ -430,19 +434,13 @@ fn is_late(last_written: Timestamp, now: Timestamp, timeout_ms: i64) -> bool {
     last_written.0 > 0 && idle_ms > timeout_ms + LATE_MARGIN_MS
 }
 
-/// Returns the current coordinators, or `None` if a partition has no leader. The map is empty if
-/// the topic does not exist.
-fn current_coordinators(shared: &Shared) -> Option<CoordinatorLeaders> {
+/// The map is empty if the topic does not exist.
+fn coordinator_leaders(shared: &Shared) -> CoordinatorLeaders {
     let image = shared.image.load();
-    let Some(topic) = Topics::new(&image).internal_topic(TRANSACTION_STATE) else {
-        return Some(CoordinatorLeaders::new());
-    };
-    let partitions = topic.partitions.iter();
+    let topic = Topics::new(&image).internal_topic(TRANSACTION_STATE);
+    let partitions = topic.into_iter().flat_map(|it| it.partitions.iter());
     partitions
-        .map(|(index, partition)| {
-            let has_leader = partition.leader != BrokerId::NONE;
-            has_leader.then_some((*index, (partition.leader, partition.leader_epoch)))
-        })
+        .map(|(index, it)| (*index, (it.leader, it.leader_epoch)))
         .collect()
 }
 

@@ -12,16 +12,15 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use partition_log::{LogMove, MOVE_HEADROOM_PERCENT};
-use types::{Instant, PartitionIndex, TopicId};
+use types::Instant;
 
+use crate::PartitionKey;
 use crate::Replicas;
 use crate::locked;
 use crate::partitions::{HostedPartition, PartitionState};
 use crate::runtime::context::Context;
 use crate::runtime::deadlines::{Task, TimerEvent};
 use crate::runtime::sync::Mutex;
-
-type PartitionKey = (TopicId, PartitionIndex);
 
 /// The moves that are queued or in progress. A leaf lock.
 #[derive(Debug, Default)]

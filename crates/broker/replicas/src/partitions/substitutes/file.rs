@@ -69,11 +69,12 @@ impl State {
             .losses
             .iter()
             .flat_map(|(key, all)| all.iter().map(|it| line("loss", key, it)));
-        let moves = self
-            .moves
-            .iter()
-            .map(|(topic, index)| format!("moved {topic} {index}\n"));
-        pending.chain(losses).chain(moves).collect()
+        let sets = [("moved", &self.moves), ("returned", &self.returned)];
+        let keys = sets.into_iter().flat_map(|(kind, keys)| {
+            keys.iter()
+                .map(move |(topic, index)| format!("{kind} {topic} {index}\n"))
+        });
+        pending.chain(losses).chain(keys).collect()
     }
 
     /// Returns `None` if the line is invalid.
@@ -88,6 +89,7 @@ impl State {
             "pending" => _ = self.pending.insert(key, Substitute::parse(fields)?),
             "loss" => self.add_loss(key, Substitute::parse(fields)?),
             "moved" => _ = self.moves.insert(key),
+            "returned" => _ = self.returned.insert(key),
             _ => return None,
         }
         Some(())
@@ -135,21 +137,24 @@ impl Replicas {
         let mut state = locked(&self.substitutes.state);
         if state.has_changed && !std::mem::replace(&mut state.is_write_queued, true) {
             drop(state);
-            self.offload(cx, |replicas, _| replicas.write_substitutes());
+            self.offload(cx, |replicas, _| _ = replicas.write_substitutes());
         }
     }
 
-    /// Writes the list of substitutes if it has changed (blocking).
-    pub fn write_substitutes(&self) {
+    /// Writes the list of substitutes if it has changed (blocking). Returns whether that succeeded.
+    pub fn write_substitutes(&self) -> bool {
         let _writer = locked(&self.substitutes.write_lock);
         let Some(text) = self.substitutes.begin_write() else {
-            return;
+            return true;
         };
+        let mut has_failed = false;
         for (_, directory) in self.online_directories() {
             if let Err(error) = directory.write_substitutes(&text) {
                 tracing::warn!(%error, "cannot save the list of substitute logs");
-                locked(&self.substitutes.state).has_changed = true;
+                has_failed = true;
             }
         }
+        locked(&self.substitutes.state).has_changed |= has_failed;
+        !has_failed
     }
 }

@@ -34,7 +34,7 @@ impl Replicas {
             let Some(partition) = image.partition(topic_id, index) else {
                 return false;
             };
-            let is_due = partition.leader_epoch == *epoch;
+            let is_due = partition.awaits_rewind(*epoch);
             due.extend(is_due.then_some(RewoundPartition {
                 topic_id,
                 partition_index: index.0,

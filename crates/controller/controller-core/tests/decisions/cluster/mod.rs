@@ -324,8 +324,7 @@ impl Simulation {
             wants_fence: false,
             wants_shutdown: false,
             has_stored_run: false,
-            rewound_logs: Vec::new(),
-            now: types::Timestamp(0),
+            rewound_logs: Default::default(),
             offline_log_dirs: Vec::new(),
             cordoned_log_dirs: None,
         }
@@ -337,7 +336,7 @@ impl Simulation {
         heartbeat: &Heartbeat,
         liveness: Liveness,
     ) -> HeartbeatOutcome {
-        let decision = decide_heartbeat(self.cluster(), heartbeat, liveness);
+        let decision = decide_heartbeat(self.cluster(), heartbeat, liveness, types::Timestamp(0));
         self.apply(decision.expect("its epoch"))
     }
 

@@ -5,9 +5,11 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use metadata::records::PartitionRecord;
-use metadata::{Config, LeaderRecoveryState, PartitionRegistration, Position, Record, Topic};
+use metadata::{
+    Config, LeaderRecoveryState, PartitionRegistration, Position, Record, Rewind, Topic,
+};
 use serde_json::{Map, Value, json};
-use types::{BrokerId, ControllerEpoch, LeaderEpoch, Offset, TopicId, Uuid};
+use types::{BrokerId, ControllerEpoch, LeaderEpoch, Offset, Timestamp, TopicId, Uuid};
 
 /// A znode with invalid data. The store reports it and changes nothing.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
@@ -363,6 +365,10 @@ pub(crate) fn encode_partition_extras(partition: &PartitionRegistration) -> Byte
     if let Some(epoch) = partition.last_unclean_epoch {
         extras["last_unclean_epoch"] = epoch.0.into();
     }
+    if partition.last_rewind != Rewind::default() {
+        extras["rewind_epoch"] = partition.last_rewind.epoch.0.into();
+        extras["rewind_timestamp"] = partition.last_rewind.time.0.into();
+    }
     json_bytes(&extras)
 }
 
@@ -373,6 +379,7 @@ pub(crate) struct PartitionExtras {
     pub(crate) eligible_leaders: Vec<BrokerId>,
     pub(crate) last_known_eligible_leaders: Vec<BrokerId>,
     pub(crate) last_unclean_epoch: Option<i32>,
+    pub(crate) last_rewind: Rewind,
 }
 
 pub(crate) fn read_partition_extras(data: &[u8]) -> ParseResult<PartitionExtras> {
@@ -385,6 +392,13 @@ pub(crate) fn read_partition_extras(data: &[u8]) -> ParseResult<PartitionExtras>
             .get("last_unclean_epoch")
             .map(|it| parse_integer(it, "last_unclean_epoch"))
             .transpose()?,
+        last_rewind: match object.contains_key("rewind_epoch") {
+            true => Rewind {
+                epoch: LeaderEpoch(integer_field(&object, "rewind_epoch")?),
+                time: Timestamp(integer_field(&object, "rewind_timestamp")?),
+            },
+            false => Rewind::default(),
+        },
     })
 }
 

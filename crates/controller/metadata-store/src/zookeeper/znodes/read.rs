@@ -439,6 +439,8 @@ fn partition_record(
         eligible_leader_replicas: unless_empty(eligible_leaders),
         last_known_elr: unless_empty(last_known),
         last_unclean_epoch: extras.last_unclean_epoch.unwrap_or(-1),
+        rewind_epoch: extras.last_rewind.epoch.0,
+        rewind_timestamp: extras.last_rewind.time.0,
     }
 }
 

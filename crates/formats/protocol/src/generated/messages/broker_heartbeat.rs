@@ -296,6 +296,8 @@ pub mod request {
         pub has_lost_files: bool,
         /// `IsOldDuplicate`, bool, versions 0+, tag 1.
         pub is_old_duplicate: bool,
+        /// `HasReturned`, bool, versions 0+, tag 2.
+        pub has_returned: bool,
     }
 
     impl Struct for LogEnd {
@@ -311,6 +313,7 @@ pub mod request {
                 match tag {
                     0 => value.has_lost_files = reader.bool("LogEnd.HasLostFiles")?,
                     1 => value.is_old_duplicate = reader.bool("LogEnd.IsOldDuplicate")?,
+                    2 => value.has_returned = reader.bool("LogEnd.HasReturned")?,
                     _ => tags.skip(reader)?,
                 }
             }
@@ -332,6 +335,11 @@ pub mod request {
             if self.is_old_duplicate {
                 let start = writer.begin_tag(&count, 1);
                 writer.bool(self.is_old_duplicate);
+                writer.end_tag(start);
+            }
+            if self.has_returned {
+                let start = writer.begin_tag(&count, 2);
+                writer.bool(self.has_returned);
                 writer.end_tag(start);
             }
 

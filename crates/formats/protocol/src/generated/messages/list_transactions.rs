@@ -139,6 +139,8 @@ pub mod response {
         pub transactional_id: Text,
         /// `ProducerId`, int64, versions 0+.
         pub producer_id: i64,
+        /// `Outcomes`, bytes, versions 0+, tag 18519.
+        pub outcomes: Bytes,
         /// `TransactionState`, string, versions 0+.
         pub transaction_state: Text,
     }
@@ -149,7 +151,13 @@ pub mod response {
             value.transactional_id = reader.text("TransactionState.TransactionalId", true)?;
             value.producer_id = reader.i64("TransactionState.ProducerId")?;
             value.transaction_state = reader.text("TransactionState.TransactionState", true)?;
-            reader.skip_tags("TransactionState")?;
+            let mut tags = reader.tags("TransactionState")?;
+            while let Some(tag) = tags.next(reader)? {
+                match tag {
+                    18519 => value.outcomes = reader.bytes("TransactionState.Outcomes", true)?,
+                    _ => tags.skip(reader)?,
+                }
+            }
             Ok(value)
         }
 
@@ -165,7 +173,13 @@ pub mod response {
                 true,
                 &self.transaction_state,
             )?;
-            writer.empty_tags();
+            let count = writer.begin_tags();
+            if !self.outcomes.is_empty() {
+                let start = writer.begin_tag(&count, 18519);
+                writer.bytes("TransactionState.Outcomes", true, &self.outcomes)?;
+                writer.end_tag(start);
+            }
+
             Ok(())
         }
     }

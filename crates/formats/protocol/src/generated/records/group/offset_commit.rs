@@ -1,7 +1,7 @@
 //! Record type 1 of __consumer_offsets.
 
 pub use key::OffsetCommitKey;
-pub use value::OffsetCommitValue;
+pub use value::{EarlierOffset, OffsetCommitValue};
 
 pub mod key {
     use codec::prelude::*;
@@ -55,6 +55,12 @@ pub mod value {
         pub expire_timestamp: i64,
         /// `topicId`, uuid, versions 4+, tag 0, ignorable.
         pub topic_id: Uuid,
+        /// `partitionLeaderEpoch`, int32, versions 4+, tag 18519, default -1, ignorable.
+        pub partition_leader_epoch: i32,
+        /// `rewindEpoch`, int32, versions 4+, tag 18520, ignorable.
+        pub rewind_epoch: i32,
+        /// `earlierOffsets`, array of EarlierOffset, versions 4+, tag 18521, ignorable.
+        pub earlier_offsets: Vec<EarlierOffset>,
     }
 
     impl Default for OffsetCommitValue {
@@ -66,6 +72,9 @@ pub mod value {
                 commit_timestamp: 0,
                 expire_timestamp: -1,
                 topic_id: Default::default(),
+                partition_leader_epoch: -1,
+                rewind_epoch: 0,
+                earlier_offsets: Default::default(),
             }
         }
     }
@@ -88,6 +97,21 @@ pub mod value {
                 while let Some(tag) = tags.next(reader)? {
                     match tag {
                         0 => value.topic_id = reader.uuid("OffsetCommitValue.topicId")?,
+                        18519 => {
+                            value.partition_leader_epoch =
+                                reader.i32("OffsetCommitValue.partitionLeaderEpoch")?
+                        }
+                        18520 => {
+                            value.rewind_epoch = reader.i32("OffsetCommitValue.rewindEpoch")?
+                        }
+                        18521 => {
+                            value.earlier_offsets = reader.structs(
+                                "OffsetCommitValue.earlierOffsets",
+                                true,
+                                17,
+                                version,
+                            )?
+                        }
                         _ => tags.skip(reader)?,
                     }
                 }
@@ -113,7 +137,57 @@ pub mod value {
                     writer.uuid(self.topic_id);
                     writer.end_tag(start);
                 }
+                if self.partition_leader_epoch != -1 {
+                    let start = writer.begin_tag(&count, 18519);
+                    writer.i32(self.partition_leader_epoch);
+                    writer.end_tag(start);
+                }
+                if self.rewind_epoch != 0 {
+                    let start = writer.begin_tag(&count, 18520);
+                    writer.i32(self.rewind_epoch);
+                    writer.end_tag(start);
+                }
+                if !self.earlier_offsets.is_empty() {
+                    let start = writer.begin_tag(&count, 18521);
+                    writer.structs(
+                        "OffsetCommitValue.earlierOffsets",
+                        true,
+                        &self.earlier_offsets,
+                        version,
+                    )?;
+                    writer.end_tag(start);
+                }
             }
+            Ok(())
+        }
+    }
+
+    /// The struct `EarlierOffset`, versions 4.
+    #[derive(Clone, Debug, PartialEq, Default)]
+    pub struct EarlierOffset {
+        /// `offset`, int64, versions 4+.
+        pub offset: i64,
+        /// `partitionLeaderEpoch`, int32, versions 4+.
+        pub partition_leader_epoch: i32,
+        /// `rewindEpoch`, int32, versions 4+.
+        pub rewind_epoch: i32,
+    }
+
+    impl Struct for EarlierOffset {
+        fn read(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+            let mut value = Self::default();
+            value.offset = reader.i64("EarlierOffset.offset")?;
+            value.partition_leader_epoch = reader.i32("EarlierOffset.partitionLeaderEpoch")?;
+            value.rewind_epoch = reader.i32("EarlierOffset.rewindEpoch")?;
+            reader.skip_tags("EarlierOffset")?;
+            Ok(value)
+        }
+
+        fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
+            writer.i64(self.offset);
+            writer.i32(self.partition_leader_epoch);
+            writer.i32(self.rewind_epoch);
+            writer.empty_tags();
             Ok(())
         }
     }

@@ -59,6 +59,8 @@ pub mod value {
         pub transaction_last_update_timestamp_ms: i64,
         /// `TransactionStartTimestampMs`, int64, versions 0+.
         pub transaction_start_timestamp_ms: i64,
+        /// `Outcomes`, bytes, versions 1+, tag 18519.
+        pub outcomes: Bytes,
         /// `ClientTransactionVersion`, int16, versions 1+, tag 2, default 0.
         pub client_transaction_version: i16,
     }
@@ -76,6 +78,7 @@ pub mod value {
                 transaction_partitions: Some(Default::default()),
                 transaction_last_update_timestamp_ms: 0,
                 transaction_start_timestamp_ms: 0,
+                outcomes: Default::default(),
                 client_transaction_version: 0,
             }
         }
@@ -116,6 +119,9 @@ pub mod value {
                             value.next_producer_epoch =
                                 reader.i16("TransactionLogValue.NextProducerEpoch")?
                         }
+                        18519 => {
+                            value.outcomes = reader.bytes("TransactionLogValue.Outcomes", true)?
+                        }
                         2 => {
                             value.client_transaction_version =
                                 reader.i16("TransactionLogValue.ClientTransactionVersion")?
@@ -150,6 +156,9 @@ pub mod value {
             )?;
             writer.i64(self.transaction_last_update_timestamp_ms);
             writer.i64(self.transaction_start_timestamp_ms);
+            if !(version >= 1) && !self.outcomes.is_empty() {
+                return not_in_version("TransactionLogValue.Outcomes", version);
+            }
             if !(version >= 1) && self.client_transaction_version != 0 {
                 return not_in_version("TransactionLogValue.ClientTransactionVersion", version);
             }
@@ -173,6 +182,11 @@ pub mod value {
                 if self.next_producer_epoch != -1 {
                     let start = writer.begin_tag(&count, 3);
                     writer.i16(self.next_producer_epoch);
+                    writer.end_tag(start);
+                }
+                if !self.outcomes.is_empty() {
+                    let start = writer.begin_tag(&count, 18519);
+                    writer.bytes("TransactionLogValue.Outcomes", true, &self.outcomes)?;
                     writer.end_tag(start);
                 }
             }

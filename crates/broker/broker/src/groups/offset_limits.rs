@@ -1,12 +1,10 @@
-//! Keeps a group from skipping the records that were written after a restore or a rewind.
+//! Keeps a group from skipping the records that reuse the offsets of lost ones.
 //!
-//! A committed offset can be newer than its partition's backup, and new records then reuse the
-//! offsets below it. All those records have at least the rollback's leader epoch. An offset that
-//! was committed before the rollback is therefore limited to the start of that epoch when it is
-//! fetched. The stored offset does not change.
+//! An offset that was committed before a [possible loss](Image::last_loss) is compared with the
+//! leader's log when it is fetched. The stored offset does not change.
 //!
 //! An unavailable partition must not keep the group from its other ones. Its offset is returned
-//! with an epoch from before the rollback instead, from which a client finds the limit (KIP-320).
+//! with an epoch from before the loss instead, from which a client finds the limit (KIP-320).
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -14,8 +12,8 @@ use std::time::Duration;
 
 use codec::Text;
 use environment::Lane;
-use group_core::{FetchedOffset, FetchedTopic};
-use metadata::{Image, Rollback, Topic};
+use group_core::{FetchedOffset, FetchedTopic, LogVersion};
+use metadata::{Image, PartitionRegistration, Topic};
 use protocol::ErrorCode;
 use protocol::messages::offset_for_leader_epoch::{
     OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse, OffsetForLeaderPartition,
@@ -26,14 +24,14 @@ use replicas::runtime::calls::{CallIds, Calls};
 use replicas::runtime::context::Context;
 use replicas::runtime::shared::Shared;
 use replicas::runtime::sync::Mutex;
-use types::{BrokerId, Instant, LeaderEpoch, Offset, PartitionIndex, TopicId};
+use types::{BrokerId, Instant, LeaderEpoch, Offset, PartitionIndex, Timestamp, TopicId};
 
 use crate::api::access::topic_without_acl_check;
 
 /// How long a group waits for a leader's response, including retries.
 const LOOKUP_TIMEOUT: Duration = Duration::from_secs(10);
 
-pub(crate) struct RollbackLimits {
+pub(crate) struct OffsetLimits {
     shared: Arc<Shared>,
     pub(crate) calls: Calls<Arc<Self>>,
     /// A leaf lock.
@@ -45,24 +43,27 @@ struct State {
     lookups: BTreeMap<Key, Lookup>,
     /// The lookups that have not been sent yet.
     queued: Vec<(Key, LeaderEpoch)>,
+    len_after_sweep: usize,
 }
 
+#[derive(Clone, Copy)]
 struct Lookup {
-    /// The leader epoch for which `limit` is valid. A later leader's log may be shorter.
+    /// The leader epoch for which `end` is valid. A later leader's log may be shorter.
     leader_epoch: LeaderEpoch,
     deadline: Instant,
     is_pending: bool,
-    limit: Option<Offset>,
+    end: Option<(LeaderEpoch, Offset)>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct Key {
-    rollback: LeaderEpoch,
     topic: TopicId,
     partition: PartitionIndex,
+    /// The epoch whose end is looked up.
+    epoch: LeaderEpoch,
 }
 
-impl RollbackLimits {
+impl OffsetLimits {
     pub(crate) fn new(shared: &Arc<Shared>, calls: &CallIds) -> Arc<Self> {
         Arc::new(Self {
             shared: Arc::clone(shared),
@@ -79,16 +80,11 @@ impl RollbackLimits {
         mut fetched: Vec<FetchedTopic>,
         now: Instant,
     ) -> Result<Vec<FetchedTopic>, ErrorCode> {
-        let rollbacks = Vec::from_iter(image.rollbacks_and_rewinds());
-        if rollbacks.is_empty() {
-            return Ok(fetched);
-        }
         let mut is_complete = true;
-        let mut state = locked(&self.state);
         for FetchedTopic { topic, partitions } in &mut fetched {
             if let Some(topic) = topic_without_acl_check(image, topic.as_str()) {
                 for offset in partitions {
-                    is_complete &= state.limit_offset(&rollbacks, topic, offset, now);
+                    is_complete &= self.limit_offset(image, topic, offset, now);
                 }
             }
         }
@@ -104,14 +100,15 @@ impl RollbackLimits {
         queued.sort_unstable();
         let image = self.shared.image.load();
         // A request can name each partition only once.
-        let mut batches: BTreeMap<(BrokerId, LeaderEpoch), Vec<_>> = BTreeMap::new();
-        for (key, epoch) in queued {
-            let partition = image.partition(key.topic, key.partition);
+        let mut batches: BTreeMap<(BrokerId, usize), Vec<_>> = BTreeMap::new();
+        for keys in
+            queued.chunk_by(|(a, _), (b, _)| (a.topic, a.partition) == (b.topic, b.partition))
+        {
+            let partition = image.partition(keys[0].0.topic, keys[0].0.partition);
             let leader = partition.map_or(BrokerId::NONE, |it| it.leader);
-            batches
-                .entry((leader, key.rollback))
-                .or_default()
-                .push((key, epoch));
+            for (index, key) in keys.iter().enumerate() {
+                batches.entry((leader, index)).or_default().push(*key);
+            }
         }
         for ((leader, _), keys) in batches {
             let (shared, lane) = (&self.shared, Lane::ConsumerLag);
@@ -127,34 +124,40 @@ impl RollbackLimits {
         }
     }
 
-    /// Stores the limits in `response`. The client's next attempt repeats the other lookups.
+    /// Stores the results in `response`. The client's next attempt repeats the other lookups.
     fn finish_lookups(&self, keys: &[(Key, LeaderEpoch)], response: &OffsetForLeaderEpochResponse) {
         let image = self.shared.image.load();
         let mut ends = BTreeMap::new();
         for topic in &response.topics {
             let id = image.topics().id_of(&topic.topic).unwrap_or_default();
             for result in topic.partitions.iter().filter(|it| it.error_code == 0) {
-                // The end is undefined if the partition had no epochs left for the rollback.
-                let end = Some(Offset(result.end_offset)).filter(|it| *it >= Offset::ZERO);
+                // The end is undefined if the partition had no epochs left for a rollback.
+                let end = match result.end_offset {
+                    0.. => (LeaderEpoch(result.leader_epoch), Offset(result.end_offset)),
+                    _ => (LeaderEpoch(i32::MAX), Offset::MAX),
+                };
                 let partition = PartitionIndex(result.partition);
-                ends.insert((id, partition), end.unwrap_or(Offset::MAX));
+                ends.insert((id, partition), end);
             }
         }
-        let lookups = &mut locked(&self.state).lookups;
+        let mut state = locked(&self.state);
+        state.sweep(&image);
         for (key, epoch) in keys {
-            if let Some(lookup) = lookups.get_mut(key).filter(|it| it.leader_epoch == *epoch) {
+            if let Some(lookup) = state
+                .lookups
+                .get_mut(key)
+                .filter(|it| it.leader_epoch == *epoch)
+            {
                 lookup.is_pending = false;
-                lookup.limit = ends.get(&(key.topic, key.partition)).copied();
+                lookup.end = ends.get(&(key.topic, key.partition)).copied();
             }
         }
     }
-}
 
-impl State {
-    /// Returns `false` if the limit must be looked up first.
+    /// Returns `false` if the group must wait for a lookup.
     fn limit_offset(
-        &mut self,
-        rollbacks: &[Rollback],
+        &self,
+        image: &Image,
         topic: &Topic,
         fetched: &mut FetchedOffset,
         now: Instant,
@@ -164,42 +167,90 @@ impl State {
         else {
             return true;
         };
-        let later = rollbacks.iter().filter(|it| {
-            it.time > committed.commit_timestamp && it.number <= partition.leader_epoch
-        });
-        let Some(rollback) = later.min_by_key(|it| it.number) else {
+        let log = committed
+            .history
+            .log
+            .or_else(|| estimate_log_version(image, partition, committed.commit_timestamp));
+        let Some(log) = log.filter(|it| {
+            it.leader_epoch < image.last_loss(partition) || partition.has_no_complete_replica()
+        }) else {
             return true;
         };
-        let key = Key {
-            rollback: rollback.number,
-            topic: topic.id,
-            partition: fetched.partition,
-        };
-        let new = || Lookup {
-            leader_epoch: partition.leader_epoch,
+        let mut must_wait = false;
+        let offset = committed.resume_offset(log, partition.last_rewind.epoch, |epoch| {
+            let key = Key {
+                topic: topic.id,
+                partition: fetched.partition,
+                epoch,
+            };
+            let lookup = partition
+                .has_leader()
+                .then(|| locked(&self.state).look_up(key, partition.leader_epoch, now))?;
+            must_wait = lookup.end.is_none() && now < lookup.deadline;
+            lookup.end
+        });
+        match offset {
+            Some(offset) if offset != committed.offset => {
+                (committed.offset, committed.leader_epoch) = (offset, LeaderEpoch::NONE)
+            }
+            None if committed.leader_epoch < LeaderEpoch(0) => {
+                committed.leader_epoch = log.leader_epoch
+            }
+            _ => {}
+        }
+        !must_wait
+    }
+}
+
+/// Dates an offset that was stored without its log's version. Returns `None` if no rollback or
+/// rewind has followed it.
+fn estimate_log_version(
+    image: &Image,
+    partition: &PartitionRegistration,
+    committed_at: Timestamp,
+) -> Option<LogVersion> {
+    let rewind = partition.last_rewind;
+    let rollbacks = image
+        .recent_rollbacks()
+        .into_iter()
+        .map(|it| (it.number, it.time));
+    let later = rollbacks
+        .chain([(rewind.epoch, rewind.time)])
+        .filter(|(_, time)| *time > committed_at);
+    later.min().map(|(epoch, _)| LogVersion::before(epoch))
+}
+
+impl State {
+    /// Queues a lookup, unless it has a result or is pending.
+    fn look_up(&mut self, key: Key, leader_epoch: LeaderEpoch, now: Instant) -> Lookup {
+        let new = Lookup {
+            leader_epoch,
             deadline: now + LOOKUP_TIMEOUT,
             is_pending: false,
-            limit: None,
+            end: None,
         };
-        let lookup = self.lookups.entry(key).or_insert_with(new);
+        let lookup = self.lookups.entry(key).or_insert(new);
         // A failure long ago does not show that the leader is still unavailable.
-        let has_expired = lookup.limit.is_none() && lookup.deadline + LOOKUP_TIMEOUT <= now;
-        if lookup.leader_epoch < partition.leader_epoch || has_expired {
-            *lookup = new();
+        let has_expired = lookup.end.is_none() && lookup.deadline + LOOKUP_TIMEOUT <= now;
+        if lookup.leader_epoch < leader_epoch || has_expired {
+            *lookup = new;
         }
-        if let Some(limit) = lookup.limit {
-            if committed.offset > limit {
-                (committed.offset, committed.leader_epoch) = (limit, LeaderEpoch::NONE);
-            }
-            return true;
-        }
-        if partition.has_leader() && !std::mem::replace(&mut lookup.is_pending, true) {
+        if lookup.end.is_none() && !std::mem::replace(&mut lookup.is_pending, true) {
             self.queued.push((key, lookup.leader_epoch));
         }
-        if committed.leader_epoch < LeaderEpoch(0) {
-            committed.leader_epoch = LeaderEpoch(rollback.number.0 - 1);
+        *lookup
+    }
+
+    /// Removes the results of former leaders, whenever the number of lookups has doubled.
+    fn sweep(&mut self, image: &Image) {
+        if self.lookups.len() > 2 * self.len_after_sweep {
+            self.lookups.retain(|key, lookup| {
+                image
+                    .partition(key.topic, key.partition)
+                    .is_some_and(|it| it.leader_epoch <= lookup.leader_epoch)
+            });
+            self.len_after_sweep = self.lookups.len();
         }
-        !partition.has_leader() || lookup.deadline <= now
     }
 }
 
@@ -213,9 +264,9 @@ fn build_request(
         let topic = image.topics().by_id(keys[0].0.topic)?;
         let partitions = keys.iter().map(|(key, epoch)| OffsetForLeaderPartition {
             partition: key.partition.0,
-            // A leader that has not applied the rollback yet rejects this epoch.
+            // A leader that does not know of the loss yet rejects this epoch.
             current_leader_epoch: epoch.0,
-            leader_epoch: key.rollback.0 - 1,
+            leader_epoch: key.epoch.0,
             ..OffsetForLeaderPartition::default()
         });
         Some(OffsetForLeaderTopic {

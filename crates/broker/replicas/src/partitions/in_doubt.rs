@@ -1,0 +1,76 @@
+//! Tracks the transactions that were open when the partition may have lost records.
+//!
+//! Such a transaction is *in doubt*, because it may have ended with a marker that is lost. Its
+//! producer cannot write until the coordinator has been asked, or it would join the next one.
+
+use std::collections::BTreeSet;
+
+use types::{LeaderEpoch, ProducerId};
+
+use super::{HostedPartition, OpenTransaction, PartitionState};
+
+#[derive(Debug, Default)]
+pub(super) struct InDoubt {
+    /// See [`metadata::Image::last_loss`].
+    loss_epoch: LeaderEpoch,
+    /// The producers that may write, because their coordinators know no outcome.
+    released: BTreeSet<ProducerId>,
+}
+
+#[derive(Clone, Copy, Debug)]
+pub struct InDoubtTransaction {
+    pub open: OpenTransaction,
+    /// The epoch of its last batch.
+    pub leader_epoch: LeaderEpoch,
+    loss_epoch: LeaderEpoch,
+}
+
+impl InDoubt {
+    pub(super) fn set_loss_epoch(&mut self, epoch: LeaderEpoch) {
+        if std::mem::replace(&mut self.loss_epoch, epoch) != epoch {
+            self.released.clear();
+        }
+    }
+}
+
+impl PartitionState {
+    fn transaction_in_doubt(&mut self, id: ProducerId) -> Option<InDoubtTransaction> {
+        let loss_epoch = Some(self.in_doubt.loss_epoch).filter(|it| *it > LeaderEpoch(0))?;
+        let open = OpenTransaction::from_producer(&self.log.producers().ok()?.get(id)?)?;
+        let leader_epoch = self
+            .log
+            .epochs()
+            .ok()?
+            .epoch_for_offset(open.last_offset?)?;
+        (leader_epoch < loss_epoch).then_some(InDoubtTransaction {
+            open,
+            leader_epoch,
+            loss_epoch,
+        })
+    }
+
+    /// Returns whether the batches and markers of a producer must be retried later.
+    pub fn awaits_outcome(&mut self, id: ProducerId) -> bool {
+        self.transaction_in_doubt(id).is_some() && !self.in_doubt.released.contains(&id)
+    }
+}
+
+impl HostedPartition {
+    /// Returns those of [`Self::open_transactions_if_leader`] that are in doubt.
+    pub fn transactions_in_doubt(&self) -> Vec<InDoubtTransaction> {
+        let open = self.open_transactions_if_leader().into_iter();
+        open.filter_map(|it| {
+            self.lock_unless_stalled()?
+                .transaction_in_doubt(it.producer_id)
+        })
+        .collect()
+    }
+
+    /// Lets the producer of a transaction write again.
+    pub fn release_producer(&self, transaction: &InDoubtTransaction) {
+        let in_doubt = &mut self.lock().in_doubt;
+        if in_doubt.loss_epoch == transaction.loss_epoch {
+            in_doubt.released.insert(transaction.open.producer_id);
+        }
+    }
+}

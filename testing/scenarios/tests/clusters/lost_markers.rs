@@ -1,0 +1,171 @@
+//! A transaction keeps its outcome in a log that has missed its marker.
+
+use protocol::ErrorCode;
+use scenarios::{Fixture, TOPIC, TxnResult, end_txn_request, sized_fetch_request};
+
+use crate::ledger::{elect_uncleanly, leader, recover, setups, start_ledger};
+use crate::restored_transactions::{add_partition, begin, produce_request};
+use crate::volumes::{start_on, use_directories};
+
+const RESULTS: [[TxnResult; 2]; 2] = [
+    [TxnResult::Commit, TxnResult::Abort],
+    [TxnResult::Abort, TxnResult::Commit],
+];
+
+/// A producer whose coordinator is member 1.
+struct Producer {
+    fixture: Fixture,
+    id: i64,
+    epoch: i16,
+    sequence: i32,
+    bumps_epoch: bool,
+}
+
+impl Producer {
+    /// Opens a transaction at offset 1.
+    fn start(replicas: &[i32], bumps_epoch: bool) -> Self {
+        let mut fixture = start_ledger(
+            1,
+            setups().next().expect("a setup"),
+            "transaction.state.log.min.isr=1\n",
+        );
+        fixture.create_assigned_topic("__transaction_state", &[&[2]], &[]);
+        fixture.reassign(TOPIC, replicas);
+        recover(&mut fixture);
+        let id = begin(&mut fixture, TOPIC);
+        let mut producer = Self {
+            fixture,
+            id,
+            epoch: 0,
+            sequence: 0,
+            bumps_epoch,
+        };
+        producer.write();
+        producer
+    }
+
+    fn write(&mut self) {
+        add_partition(&mut self.fixture, TOPIC, (self.id, self.epoch));
+        let request = produce_request(TOPIC, (self.id, self.epoch), self.sequence);
+        self.fixture.wait_until("a write", |it| {
+            leader(it).is_some_and(|member| it.produce_to(member, &request).error_code == 0)
+        });
+        self.sequence += 1;
+    }
+
+    fn end(&mut self, result: TxnResult) {
+        let request = end_txn_request(TOPIC, (self.id, self.epoch), result);
+        let version = if self.bumps_epoch { 5 } else { 3 };
+        assert_eq!(self.fixture.send_to(1, version, &request).error_code, 0);
+        if self.bumps_epoch {
+            (self.epoch, self.sequence) = (self.epoch + 1, 0);
+        }
+        self.fixture.run_for_secs(3);
+    }
+
+    /// Checks that no transaction is open, and returns the first offsets of the aborted ones.
+    fn aborted(&mut self) -> Vec<i64> {
+        let mut request = sized_fetch_request(TOPIC, 0, 0, 1 << 20);
+        request.isolation_level = 1;
+        let response = self
+            .fixture
+            .fetch_from(leader(&self.fixture).expect("a leader"), &request);
+        assert_eq!(response.last_stable_offset, response.high_watermark);
+        response
+            .aborted_transactions
+            .into_iter()
+            .flatten()
+            .map(|it| it.first_offset)
+            .collect()
+    }
+
+    /// Runs a second transaction, whose result is the opposite of the first's.
+    fn assert_separate_outcomes(&mut self, second: TxnResult) {
+        self.write();
+        self.end(second);
+        assert_eq!(
+            self.aborted(),
+            [if second == TxnResult::Abort { 3 } else { 1 }]
+        );
+    }
+}
+
+#[test]
+fn marker_that_went_to_empty_disk_reaches_original_log() {
+    for (bumps_epoch, [first, second]) in [false, true]
+        .into_iter()
+        .flat_map(|it| RESULTS.map(|results| (it, results)))
+    {
+        let producer = &mut Producer::start(&[3], bumps_epoch);
+        start_on(&mut producer.fixture, 2, "/empty");
+        producer.end(first);
+        add_partition(&mut producer.fixture, TOPIC, (producer.id, producer.epoch));
+        producer.end(second);
+        start_on(&mut producer.fixture, 1, "/data");
+        start_on(&mut producer.fixture, 2, "/data");
+        producer.assert_separate_outcomes(second);
+    }
+}
+
+#[test]
+fn producer_waits_until_coordinator_has_responded() {
+    let producer = &mut Producer::start(&[3], false);
+    start_on(&mut producer.fixture, 2, "/empty");
+    producer.end(TxnResult::Abort);
+    producer.fixture.stop_node(1);
+    start_on(&mut producer.fixture, 2, "/data");
+    let request = produce_request(TOPIC, (producer.id, 0), 1);
+    assert_eq!(
+        producer.fixture.produce_to(2, &request).error_code,
+        ErrorCode::NotLeaderOrFollower.code()
+    );
+    producer.fixture.start();
+    producer.assert_separate_outcomes(TxnResult::Commit);
+}
+
+#[test]
+fn waiting_marker_does_not_end_earlier_transaction() {
+    let producer = &mut Producer::start(&[3], false);
+    start_on(&mut producer.fixture, 2, "/empty");
+    producer.end(TxnResult::Commit);
+    producer.fixture.stop_node(2);
+    add_partition(&mut producer.fixture, TOPIC, (producer.id, 0));
+    producer.end(TxnResult::Abort);
+    use_directories(&mut producer.fixture, 2, "/data");
+    producer.fixture.stop_node(1);
+    producer.fixture.start_node(2);
+    producer.fixture.run_for_secs(15);
+    // The coordinator sends the marker as soon as it has loaded.
+    producer.fixture.start_node(1);
+    producer.fixture.run_for_secs(15);
+    assert_eq!(producer.aborted(), [0; 0]);
+}
+
+#[test]
+fn outcome_survives_unclean_election() {
+    for [first, second] in RESULTS {
+        let producer = &mut Producer::start(&[3, 4], true);
+        producer.fixture.stop_node(3);
+        producer.end(first);
+        producer.write();
+        producer.end(second);
+        producer.fixture.stop_node(2);
+        producer.fixture.start_node(3);
+        producer.fixture.run_for_secs(10);
+        elect_uncleanly(&mut producer.fixture, 1);
+        producer.assert_separate_outcomes(second);
+    }
+}
+
+#[test]
+fn open_transaction_continues_after_power_failure() {
+    let producer = &mut Producer::start(&[3], false);
+    producer
+        .fixture
+        .cluster
+        .crash(2, environment_sim::Crash::Machine);
+    recover(&mut producer.fixture);
+    producer.write();
+    producer.end(TxnResult::Commit);
+    assert_eq!(producer.aborted(), [0; 0]);
+}

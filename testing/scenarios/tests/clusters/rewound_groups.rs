@@ -1,0 +1,176 @@
+//! Groups skip no records when a partition reuses offsets without a restore.
+
+use std::time::Duration;
+
+use environment::Disk as _;
+use environment_sim::Crash;
+use scenarios::{Fixture, TOPIC, TOPIC_RESOURCE};
+
+use crate::ledger::{elect_uncleanly, recover, setups, stored, write};
+use crate::restored_groups::{commit_offset, committed_offset, start_with_group};
+use crate::restores::{back_up, restore};
+use crate::volumes::start_on;
+
+#[test]
+fn group_resumes_at_first_record_on_replaced_or_older_disk() {
+    for (setup, is_empty) in setups().zip([true, false, false, true]) {
+        let fixture = &mut start_with_group(setup);
+        let backup = back_up(fixture, 2);
+        (0..3).for_each(|_| write(fixture, 1));
+        commit_offset(fixture, 4);
+        fixture.stop_node(2);
+        match is_empty {
+            true => fixture.disk(2).wipe(),
+            false => fixture.disk(2).restore(&backup),
+        }
+        recover(fixture);
+        (0..5).for_each(|_| write(fixture, 2));
+        assert_eq!(committed_offset(fixture).0, i64::from(!is_empty));
+        commit_offset(fixture, 5);
+        assert_eq!(committed_offset(fixture).0, 5);
+        let partition = fixture.partition(TOPIC, 0);
+        assert_eq!(partition.last_rewind.epoch, partition.leader_epoch);
+    }
+}
+
+#[test]
+fn commit_while_partition_waits_is_limited_too() {
+    let fixture = &mut start_with_group(setups().next().unwrap());
+    fixture.reassign(TOPIC, &[3, 4]);
+    for member in 2..4 {
+        fixture.stop_node(member);
+        fixture.disk(member).wipe();
+    }
+    fixture.start_nodes();
+    fixture.run_for_secs(20);
+    commit_offset(fixture, 1);
+    elect_uncleanly(fixture, 1);
+    write(fixture, 2);
+    assert_eq!(committed_offset(fixture).0, 0);
+}
+
+#[test]
+fn rewind_is_requested_again_after_crash() {
+    let fixture = &mut start_with_group(setups().next().unwrap());
+    fixture.stop_node(2);
+    let disk = fixture.disk(2);
+    disk.remove_dir_all(format!("/data/{TOPIC}-0").as_ref())
+        .unwrap();
+    fixture.start_node(2);
+    let is_stored = |_: &mut Fixture| disk.exists("/data/highwater-substitutes".as_ref());
+    assert!(
+        fixture
+            .poll(
+                Duration::from_micros(20),
+                Duration::from_secs(30),
+                is_stored
+            )
+            .is_some()
+    );
+    let list = disk.read("/data/highwater-substitutes".as_ref()).unwrap();
+    assert!(list.starts_with(b"pending"));
+    fixture.cluster.crash(2, Crash::Process);
+    recover(fixture);
+    assert!(fixture.partition(TOPIC, 0).last_rewind.epoch.0 > 0);
+}
+
+#[test]
+fn group_resumes_at_first_record_after_power_failure() {
+    for setup in setups() {
+        let fixture = &mut start_with_group(setup);
+        fixture.alter_config((TOPIC_RESOURCE, TOPIC), "flush.messages", "1000");
+        // A crash may keep the unflushed records.
+        let end = (0..20).find_map(|_| {
+            (0..3).for_each(|_| write(fixture, 1));
+            let count = stored(fixture, 2).len();
+            commit_offset(fixture, count as i64);
+            fixture.cluster.crash(2, Crash::Machine);
+            recover(fixture);
+            Some(stored(fixture, 2).len()).filter(|it| *it < count)
+        });
+        (0..5).for_each(|_| write(fixture, 2));
+        assert_eq!(committed_offset(fixture).0, end.unwrap() as i64);
+    }
+}
+
+#[test]
+fn group_resumes_at_first_record_after_unclean_election() {
+    for setup in setups() {
+        let fixture = &mut start_with_group(setup);
+        fixture.reassign(TOPIC, &[3, 4]);
+        fixture.run_for_secs(5);
+        fixture.stop_node(3);
+        write(fixture, 1);
+        commit_offset(fixture, 2);
+        fixture.stop_node(2);
+        fixture.start_node(3);
+        fixture.run_for_secs(10);
+        elect_uncleanly(fixture, 1);
+        (0..3).for_each(|_| write(fixture, 2));
+        assert_eq!(committed_offset(fixture).0, 1);
+    }
+}
+
+#[test]
+fn offset_is_unchanged_if_no_record_was_lost() {
+    let fixture = &mut start_with_group(setups().next().unwrap());
+    (0..3).for_each(|_| write(fixture, 1));
+    for offset in 1..5 {
+        commit_offset(fixture, offset);
+        fixture.cluster.crash(2, Crash::Machine);
+        recover(fixture);
+        assert_eq!(committed_offset(fixture), (offset, -1));
+    }
+    commit_offset(fixture, 100);
+    start_on(fixture, 2, "/data");
+    assert_eq!(committed_offset(fixture), (100, -1));
+}
+
+#[test]
+fn group_returns_to_its_offset_in_original_log() {
+    for (setup, original) in setups().zip([2, 0, 2, 6]) {
+        let fixture = &mut start_with_group(setup);
+        (0..5).for_each(|_| write(fixture, 1));
+        if original > 0 {
+            commit_offset(fixture, original);
+        }
+        for directory in ["/empty", "/other"] {
+            start_on(fixture, 2, directory);
+            for offset in 1..5 {
+                write(fixture, 2);
+                commit_offset(fixture, offset);
+            }
+        }
+        // The controller and the coordinator must have stored what they know.
+        restore(fixture, &[]);
+        recover(fixture);
+        start_on(fixture, 2, "/data");
+        write(fixture, 3);
+        assert_eq!(committed_offset(fixture).0, original);
+    }
+}
+
+#[test]
+fn group_follows_rewind_that_metadata_has_lost() {
+    let fixture = &mut start_with_group(setups().next().unwrap());
+    commit_offset(fixture, 1);
+    let metadata = fixture.disk(0).copy();
+    start_on(fixture, 2, "/empty");
+    (0..3).for_each(|_| write(fixture, 2));
+    restore(fixture, &[metadata]);
+    recover(fixture);
+    assert_eq!(committed_offset(fixture).0, 0);
+}
+
+#[test]
+fn offset_in_old_format_is_dated_by_its_time() {
+    let fixture = &mut start_with_group(setups().next().unwrap());
+    commit_offset(fixture, 0);
+    let mut request = scenarios::offset_commit_request(scenarios::GROUP, TOPIC, 1);
+    request.retention_time_ms = 3_600_000;
+    fixture.send_to(1, 4, &request);
+    start_on(fixture, 1, "/data");
+    start_on(fixture, 2, "/empty");
+    write(fixture, 2);
+    assert_eq!(committed_offset(fixture).0, 0);
+}
