@@ -7,7 +7,8 @@
 //! use one store even if their partitions have nothing in common.
 //!
 //! A backup may know the latest claim, so a rollback of the metadata voids all claims. They count
-//! again once the catalogue has the rollback's ID, which it gets with the operator's takeover.
+//! again once the catalogue has the rollback's ID, which it gets with the operator's takeover. The
+//! same applies if an older copy replaces the only log of a catalogue partition.
 
 use std::collections::BTreeMap;
 
@@ -169,7 +170,8 @@ impl CheckState {
         let (task, shard, listed) = (writer.task, writer.shard, &listing.claims);
         // A claim is announced before its object exists, so the catalogue must be read last.
         task.refresh_catalogue(shard).await?;
-        let (claims, rollback) = (task.claims(shard)?, task.rollback_id());
+        let claims = task.claims(shard)?;
+        let events = [task.rollback_id(), task.rewind_id(shard)];
         let foreign = Vec::from_iter(listed.iter().copied().filter(|id| !claims.contains(*id)));
         if let Some(takeover) = task.takeover().filter(|id| !claims.contains(*id)) {
             let is_in_use =
@@ -180,7 +182,7 @@ impl CheckState {
             // The foreign claims become earlier claims of this cluster.
             self.pending.take_if(|_| !foreign.is_empty());
             writer.update(&foreign, Claims::ANNOUNCED).await?;
-            self.make_claim(writer, rollback).await?;
+            self.make_claim(writer, events).await?;
             writer.update(&[takeover], Claims::ANNOUNCED).await?;
             return Ok(false);
         }
@@ -192,7 +194,7 @@ impl CheckState {
         }
         let interval = task.shared.config.tiering.task_interval;
         match (self.claimant).on_listing(listing.started_at, !foreign.is_empty(), interval) {
-            Ownership::NeedsClaim => self.make_claim(writer, rollback).await.map(|()| false),
+            Ownership::NeedsClaim => self.make_claim(writer, events).await.map(|()| false),
             Ownership::Pending => Ok(false),
             Ownership::Shared => Err(shared_store(&task.claim_key(shard, foreign[0]))),
             Ownership::Exclusive => {
@@ -211,11 +213,11 @@ impl CheckState {
     async fn make_claim(
         &mut self,
         writer: &CatalogueWriter<'_>,
-        rollback: Option<Uuid>,
+        events: [Option<Uuid>; 2],
     ) -> Result<(), TierProblem> {
         let (task, shard) = (writer.task, writer.shard);
         let id = *self.pending.get_or_insert_with(|| task.shared.random_id());
-        for id in rollback.into_iter().chain([id]) {
+        for id in events.into_iter().flatten().chain([id]) {
             if !task.claims(shard)?.contains(id) {
                 writer.update(&[id], Claims::ANNOUNCED).await?;
             }
@@ -277,13 +279,35 @@ impl Task {
         (number > 0).then(|| Uuid::from_u128(1 << 64 | u128::from(number)))
     }
 
-    /// Fails if the claims predate a rollback. Kafka and earlier releases upload without claims.
+    /// Returns the ID under which a catalogue partition records its latest rewind, if any.
+    fn rewind_id(&self, shard: Shard) -> Option<Uuid> {
+        let time = self
+            .shared
+            .image
+            .load()
+            .partition(shard.topic_id, shard.index)?
+            .last_rewind
+            .time;
+        (time.0 > 0).then(|| Uuid::from_u128(2 << 64 | u128::from(time.0.unsigned_abs())))
+    }
+
+    /// Fails if the claims predate a rollback, or a rewind of their only replica. Kafka and earlier
+    /// releases upload without claims.
     fn check_rollback(&self, shard: Shard, claims: &Claims) -> Result<(), TierProblem> {
-        let is_in_use =
-            || claims.latest().is_some() || self.has_segments_from_before_rollback(shard);
-        match self.rollback_id() {
-            Some(id) if !claims.contains(id) && is_in_use() => Err(restored_cluster()),
-            _ => Ok(()),
+        let is_missing = |id: Option<Uuid>| id.is_some_and(|it| !claims.contains(it));
+        let has_claim = claims.latest().is_some();
+        if is_missing(self.rollback_id())
+            && (has_claim || self.has_segments_from_before_rollback(shard))
+        {
+            return Err(restored_cluster());
+        }
+        let image = self.shared.image.load();
+        let is_sole = image
+            .partition(shard.topic_id, shard.index)
+            .is_some_and(|it| it.replication_factor() == 1);
+        match has_claim && is_sole && is_missing(self.rewind_id(shard)) {
+            true => Err(rewound_catalogue()),
+            false => Ok(()),
         }
     }
 
@@ -410,6 +434,13 @@ fn refused_takeover(key: &str) -> TierProblem {
 fn restored_cluster() -> TierProblem {
     let message = "the cluster was restored, so nothing is uploaded or deleted. Unless this is a \
                    drill, run `highwater cluster take-store`";
+    TierProblem::new(TierProblemKind::WrongStore, message)
+}
+
+fn rewound_catalogue() -> TierProblem {
+    let message = "the only replica of the catalogue has started with an older log, so nothing is \
+                   uploaded or deleted. Mount the right disk if it still exists, and then run \
+                   `highwater cluster take-store`";
     TierProblem::new(TierProblemKind::WrongStore, message)
 }
 

@@ -406,3 +406,24 @@ fn running_leader_catalogues_segments_again_after_restore() {
         records.is_some_and(|it| !it.is_empty())
     });
 }
+
+#[test]
+fn older_copy_of_only_catalogue_changes_no_object() {
+    let fixture = &mut super::recovery::start_with_replicas(scenarios::Store::Kraft, 1, true);
+    fixture.reassign(REMOTE_LOG_METADATA, &[2]);
+    fixture.run_for_secs(10);
+    let snapshot = fixture.disk(1).copy();
+    write_segments(fixture, TOPIC, 1);
+    wait_for_uploads(fixture, 5, 6);
+    fixture.stop_node(1);
+    let before = fixture.cluster.simulation.store().objects().clone();
+    fixture.disk(1).restore(&snapshot);
+    fixture.start_node(1);
+    fixture.run_for_secs(30);
+    assert!(*fixture.cluster.simulation.store().objects() == before);
+    wait_for_problem(fixture, REMOTE_LOG_METADATA, "an older log");
+    take_store(fixture);
+    time_until(fixture, |it| {
+        problems_of(it, REMOTE_LOG_METADATA).is_empty()
+    });
+}
