@@ -7,15 +7,14 @@
 //! leader of each partition writes a [`Marker`]. Finally the coordinator records that the
 //! transaction is complete.
 //!
-//! This crate contains no networking or clock access. The broker encodes the records, sends the
-//! markers and supplies producer IDs.
+//! This crate contains no serialization, networking or clock access. The broker sends the markers
+//! and supplies producer IDs.
 
 #![deny(clippy::disallowed_methods, clippy::disallowed_types)]
 
 mod ending;
 mod ids;
 mod invariants;
-mod outcomes;
 mod parked;
 mod requests;
 mod responses;
@@ -29,7 +28,6 @@ mod tests;
 
 pub use ending::{CompletionBacklog, Marker, MarkerOutcome, MarkerResult};
 pub use ids::{Producer, ProducerIds, TransactionVersion, TransactionalId};
-pub use outcomes::{LogLosses, Outcomes};
 pub use requests::{AddPartitions, EndTransaction, InitProducer, VerifyPartitions};
 pub use responses::{TransactionError, TransactionSuccess};
 pub use settings::TransactionSettings;

@@ -6,9 +6,7 @@ use std::sync::Arc;
 
 use types::{ProducerEpoch, ProducerId, Timestamp, TopicPartition};
 
-use crate::{
-    InitProducer, Outcomes, Producer, State, TransactionError, TransactionVersion, TransactionalId,
-};
+use crate::{InitProducer, Producer, State, TransactionError, TransactionVersion, TransactionalId};
 
 /// The metadata of one transactional ID.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -30,7 +28,6 @@ pub struct Transaction {
     pub updated_at: Timestamp,
     /// Transaction version of the client that caused the last transition.
     pub client_version: TransactionVersion,
-    pub outcomes: Outcomes,
 }
 
 /// A `__transaction_state` record that updates or deletes a transactional ID.
@@ -63,7 +60,6 @@ impl Transaction {
             started_at: Timestamp::NONE,
             updated_at: Timestamp::NONE,
             client_version: TransactionVersion::INITIAL,
-            outcomes: Outcomes::default(),
         }
     }
 

@@ -44,6 +44,9 @@ pub struct Producers {
     /// Completed transactions whose marker is not below the high watermark yet. Maps the first
     /// offset to the marker's offset.
     unreplicated: BTreeMap<Offset, Offset>,
+    /// The first offsets of the open transactions whose records are all deleted. They block no
+    /// consumer, but snapshots and aborts include them, because a crash can undo the deletion.
+    pub(crate) deleted: BTreeMap<ProducerId, Offset>,
 }
 
 impl Producers {
@@ -177,15 +180,24 @@ impl Producers {
         entry.coordinator_epoch = end.coordinator_epoch;
         entry.last_timestamp = end.timestamp;
         entry.activity = Activity::WRITTEN;
-        let first_offset = entry.transaction_first_offset.take()?;
-        let removed = self.ongoing.remove(&first_offset);
-        assert_eq!(
-            removed,
-            Some(end.producer_id),
-            "the open transaction is not registered for this producer"
-        );
-        self.unreplicated.insert(first_offset, offset);
-        let next = self.ongoing.first_key_value().map(|(first, _)| *first);
+        let remaining = entry.transaction_first_offset.take();
+        if let Some(first_offset) = remaining {
+            let removed = self.ongoing.remove(&first_offset);
+            assert_eq!(
+                removed,
+                Some(end.producer_id),
+                "the open transaction is not registered for this producer"
+            );
+            self.unreplicated.insert(first_offset, offset);
+        }
+        let first_offset = self.deleted.remove(&end.producer_id).or(remaining)?;
+        let next = self
+            .ongoing
+            .keys()
+            .take(1)
+            .chain(self.deleted.values())
+            .min()
+            .copied();
         Some(CompletedTransaction {
             producer_id: end.producer_id,
             first_offset,
@@ -227,7 +239,7 @@ impl Producers {
     pub fn on_log_start(&mut self, log_start_offset: Offset) {
         self.on_high_watermark(log_start_offset);
         let entries = &mut self.entries;
-        self.ongoing.retain(|_, producer_id| {
+        self.ongoing.retain(|first_offset, producer_id| {
             let Some(entry) = entries.get_mut(producer_id) else {
                 return false;
             };
@@ -235,6 +247,7 @@ impl Producers {
             let newest = entry.batches.back();
             let is_deleted = newest.is_some_and(|newest| newest.last_offset < log_start_offset);
             if is_deleted {
+                self.deleted.entry(*producer_id).or_insert(*first_offset);
                 entry.transaction_first_offset = None;
             }
             !is_deleted
@@ -253,6 +266,7 @@ impl Producers {
                 .check_expired(now, last_record, expiration_ms);
             !is_expired || entry.transaction_first_offset.is_some()
         });
+        self.deleted.retain(|id, _| self.entries.contains_key(id));
         before - self.entries.len()
     }
 

@@ -107,7 +107,10 @@ impl Producers {
             body.extend_from_slice(&newest.map_or(0, |batch| batch.offset_delta).to_be_bytes());
             body.extend_from_slice(&entry.last_timestamp.0.to_be_bytes());
             body.extend_from_slice(&entry.coordinator_epoch.to_be_bytes());
-            let first = entry.transaction_first_offset.unwrap_or(Offset::NONE);
+            let deleted = self.deleted.get(id).copied();
+            let first = deleted
+                .or(entry.transaction_first_offset)
+                .unwrap_or(Offset::NONE);
             body.extend_from_slice(&first.0.to_be_bytes());
         }
         add_header(VERSION, &body)

@@ -1,7 +1,6 @@
 //! Handles ListTransactions, which lists the transactional IDs that this broker coordinates,
 //! filtered by state, producer ID, duration and pattern.
 
-use bytes::Bytes;
 use codec::Text;
 use environment::Reply;
 use protocol::ErrorCode;
@@ -36,15 +35,15 @@ pub(crate) fn list_transactions(
             None => return request.reply(&error_response(ErrorCode::InvalidRegularExpression)),
         },
     };
-    let image = shared.image.load();
-    let access = request.access(&image);
-    let is_unfiltered = unfiltered::grants_unfiltered(access, &body.state_filters);
     let matches = |id: &TransactionalId, transaction: &Transaction| {
-        matches_filters(&body, transaction, is_unfiltered, cx.now.wall)
+        matches_filters(&body, transaction, cx.now.wall)
             && pattern
                 .as_ref()
                 .is_none_or(|pattern| pattern.is_match(id.as_str()))
     };
+    let image = shared.image.load();
+    let access = request.access(&image);
+    let is_unfiltered = unfiltered::grants_unfiltered(access, &body.state_filters);
     let may_describe = |id: &TransactionalId| {
         let id = Resource::transactional_id(id.as_str());
         is_unfiltered || access.is_allowed(Operation::Describe, id)
@@ -59,13 +58,8 @@ pub(crate) fn list_transactions(
             transactional_id: Text::from(id.as_str()),
             producer_id: transaction.producer.id.0,
             transaction_state: Text::from(transaction.state.name()),
-            outcomes: match is_unfiltered {
-                true => transaction.outcomes.to_string().into(),
-                false => Bytes::new(),
-            },
         }));
     });
-    coverage.extend(is_unfiltered.then(|| Text::from(unfiltered::COVERAGE_END)));
     let unknown = body.state_filters.iter();
     let unknown = unknown.filter(|name| !State::is_known_name(name));
     request.reply(&match result {
@@ -92,20 +86,14 @@ fn compile_pattern(pattern: &str) -> Option<Regex> {
 fn matches_filters(
     filter: &ListTransactionsRequest,
     transaction: &Transaction,
-    includes_former_ids: bool,
     now: Timestamp,
 ) -> bool {
     let states = &filter.state_filters;
     let producers = &filter.producer_id_filters;
     let mut names = states.iter();
-    let former = transaction
-        .outcomes
-        .producer_ids()
-        .filter(|_| includes_former_ids);
-    let mut ids = former.chain([transaction.producer.id]);
     let duration = now.0.saturating_sub(transaction.started_at.0);
     (states.is_empty() || names.any(|name| **name == *transaction.state.name()))
-        && (producers.is_empty() || ids.any(|it| producers.contains(&it.0)))
+        && (producers.is_empty() || producers.contains(&transaction.producer.id.0))
         && (filter.duration_filter < 0 || duration > filter.duration_filter)
 }
 

@@ -14,7 +14,6 @@ pub(crate) mod init_producer_id;
 pub(crate) mod list_transactions;
 pub(crate) mod markers;
 pub(crate) mod producer_ids;
-mod snapshot;
 pub(crate) mod storage;
 pub(crate) mod txn_offset_commit;
 pub(crate) mod verification;

@@ -16,12 +16,11 @@ use records::Compression;
 use replicas::runtime::shared::Shared;
 use settings::BrokerConfig;
 use transaction_core::{
-    Outcomes, Producer, ProducerIds, State, Transaction, TransactionRecord, TransactionSettings,
+    Producer, ProducerIds, State, Transaction, TransactionRecord, TransactionSettings,
     TransactionVersion, Transactions,
 };
 use types::{PartitionIndex, ProducerEpoch, ProducerId, Timestamp, TopicName, TopicPartition};
 
-use super::snapshot::Snapshot;
 use crate::coordinator::{StorageConfig, StoredShard};
 
 /// Maximum time that a response waits for its record to be committed.
@@ -42,7 +41,7 @@ impl StoredShard for Transactions {
     const TOPIC: &'static str = TRANSACTION_STATE;
     const CONTENT_DESCRIPTION: &'static str = "transactions";
 
-    type Metadata = Snapshot;
+    type Metadata = TransactionVersion;
 
     fn storage_config(config: &BrokerConfig) -> StorageConfig {
         StorageConfig {
@@ -81,17 +80,21 @@ impl StoredShard for Transactions {
         }))
     }
 
-    fn initial_metadata(_: &Shared) -> Snapshot {
-        Snapshot::new(Arc::new(Image::empty()))
+    fn initial_metadata(_: &Shared) -> TransactionVersion {
+        TransactionVersion(0)
     }
 
-    fn next_metadata(_: &Snapshot, _: &Shared, image: &Arc<Image>, _: &Delta) -> Snapshot {
-        Snapshot::new(Arc::clone(image))
+    fn next_metadata(
+        _: &TransactionVersion,
+        _: &Shared,
+        image: &Arc<Image>,
+        _: &Delta,
+    ) -> TransactionVersion {
+        TransactionVersion(image.transaction_version().unwrap_or_default())
     }
 
-    fn set_metadata(&mut self, _: &Snapshot, current: &Arc<Snapshot>) {
-        self.set_version(current.version);
-        self.set_losses(current.clone());
+    fn set_metadata(&mut self, _: &TransactionVersion, current: &Arc<TransactionVersion>) {
+        self.set_version(**current);
     }
 
     fn has_work(&self) -> bool {
@@ -129,7 +132,6 @@ fn to_log_value(transaction: &Transaction, has_tags: bool) -> TransactionLogValu
         previous_producer_id: transaction.previous_producer_id.0,
         next_producer_id: transaction.next_producer_id.0,
         client_transaction_version: transaction.client_version.0,
-        outcomes: transaction.outcomes.to_string().into(),
         ..value
     }
 }
@@ -159,7 +161,6 @@ fn decode_transaction(value: TransactionLogValue) -> Option<Transaction> {
         started_at: Timestamp(value.transaction_start_timestamp_ms),
         updated_at: Timestamp(value.transaction_last_update_timestamp_ms),
         client_version: TransactionVersion(value.client_transaction_version),
-        outcomes: Outcomes::parse(&value.outcomes),
     })
 }
 
@@ -186,7 +187,6 @@ mod tests {
             started_at: Timestamp(100),
             updated_at: Timestamp(200),
             client_version: TransactionVersion::EPOCH_BUMP,
-            outcomes: Outcomes::parse(b"losses 4\nepochs 7 0 2 true\nmarker 7 1 a 2 5 150 false\n"),
         }
     }
 

@@ -248,13 +248,25 @@ fn transaction_below_log_start_does_not_limit_last_stable_offset() {
     producers.on_log_start(Offset(31));
     assert_eq!(producers.first_unstable_offset(), None);
 
-    // The transaction now starts at the producer's next record.
+    // Consumers now wait at the producer's next record.
     producers.replay(&transactional_batch(1, 2), Offset(40));
     assert_eq!(producers.first_unstable_offset(), Some(Offset(40)));
     let aborted = producers
         .replay_marker(&transaction_marker(1, 5, false), Offset(41))
         .expect("it has a record");
-    assert_eq!(aborted.first_offset, Offset(40));
+    assert_eq!(aborted.first_offset, Offset(10));
+}
+
+#[test]
+fn deleted_transaction_stays_uncommitted_if_its_records_return() {
+    let mut producers = Producers::new();
+    producers.replay(&transactional_batch(1, 0), Offset(10));
+    producers.on_log_start(Offset(20));
+    let loaded = Producers::decode_snapshot(&producers.encode_snapshot()).expect("valid");
+    assert_eq!(loaded.first_unstable_offset(), Some(Offset(10)));
+    let aborted = producers.replay_marker(&transaction_marker(1, 5, false), Offset(20));
+    assert_eq!(aborted.map(|it| it.first_offset), Some(Offset(10)));
+    assert_eq!(producers.first_unstable_offset(), None);
 }
 
 #[test]
