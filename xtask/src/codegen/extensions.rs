@@ -60,6 +60,12 @@ const HEARTBEAT_FIELDS: &str = "  LogEnds []LogEnd 0+ tag=18519@0+
     TopicId uuid 0+
     PartitionIndex int32 0+
     LeaderEpoch int32 0+
+  Branches []PartitionBranch 0+ tag=18531@0+
+    TopicId uuid 0+
+    PartitionIndex int32 0+
+    Epoch int32 0+
+    ParentEpoch int32 0+
+    StartOffset int64 0+
 ";
 
 const REGISTRATION_FIELDS: &str = "  HistoryStamp string 0+ tag=18519@0+
@@ -127,15 +133,44 @@ const STORED_LOG_EPOCHS: &str = "  LogEpochs []LogEpoch 0+ tag=18520@0+
 const PARTITION_FIELDS: &str = "  LastUncleanEpoch int32 0+ tag=18519@0+ default=-1
   RewindEpoch int32 0+ tag=18520@0+
   RewindTimestamp int64 0+ tag=18521@0+
+  BranchEpoch int32 0+ tag=18522@0+
+  BranchParentEpoch int32 0+ tag=18523@0+
+  BranchStartOffset int64 0+ tag=18524@0+
 ";
 
 const OFFSET_FIELDS: &str = "  partitionLeaderEpoch int32 4+ tag=18519@4+ default=-1 ignorable
-  rewindEpoch int32 4+ tag=18520@4+ ignorable
-  earlierOffsets []EarlierOffset 4+ tag=18521@4+ ignorable
+  branchOffsets []BranchOffset 4+ tag=18520@4+ ignorable
     offset int64 4+
     partitionLeaderEpoch int32 4+
-    rewindEpoch int32 4+
+    branchEpoch int32 4+
+    parentEpoch int32 4+
+    startOffset int64 4+
 ";
+
+const STORED_MARKERS: &str = "  Markers []StoredMarker 1+ tag=18519@1+
+    TopicId uuid 1+
+    PartitionIndex int32 1+
+    LeaderEpoch int32 1+
+    Offset int64 1+
+    FirstOffset int64 1+
+";
+
+const MARKER_POSITION: &str = "        TopicId uuid 1+ tag=18519@1+
+        LeaderEpoch int32 1+ tag=18520@1+
+        Offset int64 1+ tag=18521@1+
+        FirstOffset int64 1+ tag=18522@1+
+";
+
+const OUTCOME_QUERIES: &str = "  InDoubt []InDoubtQuery 0+ tag=18519@0+
+    ProducerId int64 0+
+    ProducerEpoch int16 0+
+    TopicId uuid 0+
+    PartitionIndex int32 0+
+    LeaderEpoch int32 0+
+    FirstOffset int64 0+
+";
+
+const OUTCOMES: &str = "  Outcomes []int8 0+ tag=18519@0+\n";
 
 /// Adds the fields with which replicas and coordinators detect that records were lost.
 fn add_loss_fields(schemas: &mut Files) -> Result<(), String> {
@@ -167,13 +202,23 @@ fn add_loss_fields(schemas: &mut Files) -> Result<(), String> {
         ),
         (
             "protocol/schemas/records/transaction",
-            "  Outcomes bytes 1+ tag=18519@1+\n",
+            STORED_MARKERS,
             "  ClientTransactionVersion ",
         ),
         (
+            "protocol/schemas/messages/write_txn_markers",
+            MARKER_POSITION,
+            "        ErrorCode ",
+        ),
+        (
             "protocol/schemas/messages/list_transactions",
-            "    Outcomes bytes 0+ tag=18519@0+\n",
-            "    TransactionState string ",
+            OUTCOME_QUERIES,
+            END_OF_REQUEST,
+        ),
+        (
+            "protocol/schemas/messages/list_transactions",
+            OUTCOMES,
+            "  TransactionStates ",
         ),
     ] {
         let path = format!("crates/formats/{file}.schema");

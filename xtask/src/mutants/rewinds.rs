@@ -9,8 +9,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "rewinds: an unclean election is no loss",
             edits: &[edit(
                 "formats/metadata/src/rewind.rs",
-                "partition.last_unclean_epoch",
-                "partition.last_unclean_epoch.filter(|_| !MUTATED)",
+                "self.last_unclean_epoch",
+                "self.last_unclean_epoch.filter(|_| !MUTATED)",
             )],
         }],
         Finder::Test {
@@ -23,13 +23,13 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "rewinds: a group keeps its offset in the wrong log",
             edits: &[edit(
                 "broker/group-core/src/offsets/history.rs",
-                "epoch >= log.rewind_epoch",
-                "epoch >= log.rewind_epoch || MUTATED",
+                "epoch >= branch.epoch",
+                "epoch >= branch.epoch || MUTATED",
             )],
         }],
         Finder::Test {
             target: "clusters",
-            name: "offset_in_original_log",
+            name: "group_skips_no_record",
         },
     ),
     (
@@ -50,42 +50,14 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         &[Mutant {
             name: "rewinds: a marker ends a transaction in doubt",
             edits: &[edit(
-                "broker/broker/src/transactions/write_txn_markers.rs",
-                "awaits_outcome(marker.producer_id)",
-                "awaits_outcome(marker.producer_id) && !MUTATED",
+                "broker/replicas/src/partitions/in_doubt.rs",
+                "state.awaits_outcome(id)",
+                "state.awaits_outcome(id) && !MUTATED",
             )],
         }],
         Finder::Test {
             target: "clusters",
             name: "waiting_marker_does_not",
-        },
-    ),
-    (
-        &[Mutant {
-            name: "rewinds: the first marker is forgotten",
-            edits: &[edit(
-                "broker/transaction-core/src/outcomes.rs",
-                "markers.len() < FIRST_MARKERS_MAX",
-                "markers.len() < FIRST_MARKERS_MAX && !MUTATED",
-            )],
-        }],
-        Finder::Test {
-            target: "clusters",
-            name: "went_to_empty_disk",
-        },
-    ),
-    (
-        &[Mutant {
-            name: "rewinds: outcomes by epoch are forgotten",
-            edits: &[edit(
-                "broker/transaction-core/src/outcomes.rs",
-                "it.epochs.contains(&producer.epoch)",
-                "it.epochs.contains(&producer.epoch) && !MUTATED",
-            )],
-        }],
-        Finder::Test {
-            target: "clusters",
-            name: "outcome_survives_unclean",
         },
     ),
     (
@@ -114,6 +86,104 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         Finder::Test {
             target: "clusters",
             name: "mounted_in_turn",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "rewinds: a restart loses the outcomes",
+            edits: &[edit(
+                "broker/transaction-core/src/outcomes.rs",
+                "markers.iter()",
+                "markers.iter().filter(|_| !MUTATED)",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "went_to_empty_disk",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "rewinds: only completed transactions have outcomes",
+            edits: &[edit(
+                "broker/transaction-core/src/outcomes.rs",
+                "false => transaction.producer.id",
+                "false if MUTATED => return, false => transaction.producer.id",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "another_partition_awaits",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "rewinds: a marker is written to a substitute",
+            edits: &[edit(
+                "broker/broker/src/transactions/write_txn_markers.rs",
+                "position.first_offset.is_none()",
+                "position.first_offset.is_none() && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "marker_alone",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "rewinds: a branch without records is another log",
+            edits: &[edit(
+                "broker/group-core/src/offsets/history.rs",
+                "end <= branch.start_offset",
+                "end <= branch.start_offset && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "in_quiet_partition",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "rewinds: a returning log begins no branch",
+            edits: &[edit(
+                "broker/replicas/src/partitions/substitutes/rewinds.rs",
+                "partition.replicas == [local]",
+                "partition.replicas == [local] && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "in_quiet_partition",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "rewinds: a deleted transaction is forgotten",
+            edits: &[edit(
+                "storage/log-state/src/producers.rs",
+                "self.deleted.entry(*producer_id).or_insert(*first_offset);",
+                "if !MUTATED { self.deleted.entry(*producer_id).or_insert(*first_offset); }",
+            )],
+        }],
+        Finder::Test {
+            target: "state",
+            name: "if_its_records_return",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "rewinds: an offline partition has no epoch",
+            edits: &[edit(
+                "broker/broker/src/groups/offset_limits.rs",
+                "!partition.has_leader()",
+                "!partition.has_leader() && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "epoch_while_partition_is_offline",
         },
     ),
 ];

@@ -4,7 +4,6 @@ use super::edits::{Mutant, edit};
 
 const OFFSETS: &str = "broker/group-core/src/offsets/transactions.rs";
 const GROUPS: &str = "broker/group-core/src/shard.rs";
-const COORDINATOR: &str = "broker/transaction-core/src/transactions.rs";
 
 pub(super) const TRANSACTIONS: &[Mutant] = &[
     Mutant {

@@ -5,6 +5,7 @@
 
 #![deny(clippy::disallowed_methods, clippy::disallowed_types)]
 
+mod branch;
 mod epochs;
 mod escaping;
 mod ids;
@@ -13,6 +14,7 @@ mod partitioner;
 mod principal;
 mod time;
 
+pub use branch::LogBranch;
 pub use epochs::{BrokerEpoch, ControllerEpoch, LeaderEpoch, PartitionEpoch};
 pub use escaping::{Escaping, is_unsafe_in_log};
 pub use ids::{

@@ -22,6 +22,7 @@ use crate::monitoring::losses::Losses;
 use crate::partitions::leader_isolation::LeaderIsolation;
 use crate::partitions::substitutes::Substitutes;
 use crate::partitions::{DeferredLogs, PartitionTable, Proposals, RemovedLogs};
+use crate::reports::branches::BranchReports;
 use crate::reports::directory_assignments::DirectoryAssignments;
 use crate::reports::leader_probes::LeaderProbes;
 use crate::reports::log_reports::LogReports;
@@ -79,6 +80,7 @@ pub struct Replicas {
     pub losses: Losses,
     /// Log end offsets that the controller needs for unclean recovery.
     pub log_reports: LogReports,
+    pub(crate) branch_reports: BranchReports,
     /// How long each partition has had a non-empty ELR.
     pub elr_ages: ElrAges,
     pub(crate) disk_jobs: DiskJobs,
@@ -131,6 +133,7 @@ impl Replicas {
             leader_isolation: LeaderIsolation::default(),
             losses: Losses::default(),
             log_reports: LogReports::default(),
+            branch_reports: BranchReports::default(),
             elr_ages: ElrAges::default(),
             disk_jobs: DiskJobs::default(),
             offloaded_tasks: OffloadedTasks::default(),

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use types::{Instant, TopicPartition};
 
-use crate::{Producer, State, Transaction, TransactionVersion, TransactionalId};
+use crate::{Producer, State, Transaction, TransactionVersion, TransactionalId, WrittenMarker};
 
 /// Initial backoff before a failed marker is resent. It doubles with each attempt.
 const BACKOFF_MIN: Duration = Duration::from_millis(20);
@@ -37,6 +37,8 @@ pub struct MarkerResult {
     pub id: TransactionalId,
     pub producer: Producer,
     pub outcomes: Vec<(TopicPartition, MarkerOutcome)>,
+    /// The written markers that their leaders have described.
+    pub written: Vec<WrittenMarker>,
 }
 
 /// Counts of transaction completions that failed and await a retry.
@@ -69,6 +71,8 @@ pub(crate) struct PendingCompletions {
     /// attempt.
     record_retry_times: BTreeMap<TransactionalId, Instant>,
     next_retry_at: Option<Instant>,
+    /// The written markers of each transaction, until its completion is recorded.
+    pub(crate) written: BTreeMap<TransactionalId, Vec<WrittenMarker>>,
 }
 
 impl PendingCompletions {
@@ -120,14 +124,22 @@ impl PendingCompletions {
         std::mem::take(&mut self.due_markers)
     }
 
-    /// Applies a marker result. Returns `true` if all markers of the transaction are now written.
+    /// Returns whether a result belongs to a transaction that waits for its markers.
+    pub(crate) fn awaits(&self, result: &MarkerResult) -> bool {
+        self.by_id
+            .get(&result.id)
+            .is_some_and(|it| it.marker.producer == result.producer)
+    }
+
+    /// Applies an awaited result. Returns `true` if all markers of the transaction are now written.
     pub(crate) fn apply_result(&mut self, now: Instant, result: &MarkerResult) -> bool {
         let Some(completion) = self.by_id.get_mut(&result.id) else {
             return false;
         };
-        if completion.marker.producer != result.producer {
-            return false;
-        }
+        self.written
+            .entry(result.id.clone())
+            .or_default()
+            .extend(&result.written);
         for (partition, outcome) in &result.outcomes {
             match outcome {
                 MarkerOutcome::Written => {

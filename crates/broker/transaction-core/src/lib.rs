@@ -15,6 +15,7 @@
 mod ending;
 mod ids;
 mod invariants;
+mod outcomes;
 mod parked;
 mod requests;
 mod responses;
@@ -28,6 +29,7 @@ mod tests;
 
 pub use ending::{CompletionBacklog, Marker, MarkerOutcome, MarkerResult};
 pub use ids::{Producer, ProducerIds, TransactionVersion, TransactionalId};
+pub use outcomes::{LogPosition, WrittenMarker};
 pub use requests::{AddPartitions, EndTransaction, InitProducer, VerifyPartitions};
 pub use responses::{TransactionError, TransactionSuccess};
 pub use settings::TransactionSettings;

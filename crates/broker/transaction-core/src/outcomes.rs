@@ -1,223 +1,126 @@
-//! Remembers how transactions have ended, for a partition that has lost their markers. The
-//! producer's next marker would otherwise end them too, whatever their outcome was.
+//! Remembers where markers were written, for a partition that has lost them. The producer's next
+//! marker would otherwise end their transactions, whatever the outcome was.
+//!
+//! A transaction has ended with the first marker that follows it by leader epoch and offset, even
+//! if that marker is in another copy of the log.
 
-use std::fmt;
-use std::ops::RangeInclusive;
+use std::collections::BTreeMap;
 
-use types::{
-    LeaderEpoch, PartitionIndex, ProducerEpoch, ProducerId, Timestamp, TopicName, TopicPartition,
-};
+use types::{LeaderEpoch, Offset, PartitionIndex, ProducerEpoch, ProducerId, Timestamp, TopicId};
 
 use crate::{Producer, State, Transaction};
 
-const RANGES_MAX: usize = 8;
-/// Keeps a record well below the size limit of a batch.
-const FIRST_MARKERS_MAX: usize = 500;
-/// How long a replaced log can learn an outcome when it returns.
-const FIRST_MARKER_RETENTION_MS: i64 = 7 * 86_400_000;
-/// How far the coordinator's clock may be ahead of the controller's.
-const CLOCK_SKEW_MS_MAX: i64 = 60_000;
+/// The number of runs that are kept for each producer and partition.
+const RUNS_MAX: usize = 16;
 
-/// What the cluster's metadata knows of logs that may have lost records.
-pub trait LogLosses: fmt::Debug + Send + Sync {
-    /// Returns a number that changes whenever `__transaction_state` may have lost records.
-    fn coordinator_losses(&self) -> i64;
+type PartitionKey = (TopicId, PartitionIndex);
 
-    /// Returns the leader epoch and the time at which a partition's log was last replaced.
-    fn last_rewind(&self, partition: &TopicPartition) -> Option<(LeaderEpoch, Timestamp)>;
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub struct LogPosition {
+    pub leader_epoch: LeaderEpoch,
+    pub offset: Offset,
 }
 
-/// The outcomes of the recent transactions of one transactional ID.
-#[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub struct Outcomes {
-    /// [`LogLosses::coordinator_losses`] when the producer got its ID.
-    coordinator_losses: i64,
-    /// Oldest first.
-    ranges: Vec<EpochRange>,
-    /// Oldest first.
-    first_markers: Vec<FirstMarker>,
+/// A leader's description of a marker that it has written.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct WrittenMarker {
+    pub partition: PartitionKey,
+    /// The end of the log just before the marker was appended.
+    pub position: LogPosition,
+    /// Where the transaction began, or `NONE` if it had no records in that log.
+    pub first_offset: Offset,
 }
 
-/// Consecutive transactions with the same outcome, each of which had its own producer epoch.
-#[derive(Clone, PartialEq, Eq, Debug)]
-struct EpochRange {
-    producer_id: ProducerId,
+/// Consecutive markers with the same outcome.
+#[derive(Debug)]
+struct Run {
     is_commit: bool,
-    epochs: RangeInclusive<ProducerEpoch>,
+    /// The first marker's producer epoch, which may be one above that of its transaction.
+    first_epoch: ProducerEpoch,
+    first_offset: Offset,
+    last: LogPosition,
+    updated_at: Timestamp,
 }
 
-/// The first marker for a partition since its log was replaced. It ends the transaction that is
-/// open in the replaced log, which the producer epoch identifies only in transaction version 2.
-#[derive(Clone, PartialEq, Eq, Debug)]
-struct FirstMarker {
-    producer: Producer,
-    is_commit: bool,
-    partition: TopicPartition,
-    rewind_epoch: LeaderEpoch,
-    written_at: Timestamp,
+#[derive(Debug, Default)]
+pub(crate) struct Outcomes {
+    /// Oldest first, and without gaps.
+    runs: BTreeMap<ProducerId, BTreeMap<PartitionKey, Vec<Run>>>,
 }
 
 impl Outcomes {
-    /// Returns whether a transaction was committed, or `None` if it is not known to have ended. Its
-    /// last batch in `partition` has `leader_epoch`.
-    #[must_use]
-    pub fn find(
+    pub(crate) fn find(
         &self,
         producer: Producer,
-        partition: &TopicPartition,
-        leader_epoch: LeaderEpoch,
+        partition: PartitionKey,
+        start: LogPosition,
     ) -> Option<bool> {
-        let range = self
-            .ranges
-            .iter()
-            .find(|it| it.producer_id == producer.id && it.epochs.contains(&producer.epoch));
-        let marker = self
-            .first_markers
-            .iter()
-            .find(|it| it.partition == *partition && it.rewind_epoch > leader_epoch);
-        // An abort may have fenced the producer with a higher epoch.
-        let marker = marker.filter(|it| {
-            it.producer == producer
-                || !it.is_commit
-                    && it.producer.id == producer.id
-                    && it.producer.epoch > producer.epoch
-        });
-        range
-            .map(|it| it.is_commit)
-            .or(marker.map(|it| it.is_commit))
+        let runs = self.runs.get(&producer.id)?.get(&partition)?;
+        let (index, run) = runs.iter().enumerate().find(|(_, it)| it.last > start)?;
+        // The markers before the oldest run are unknown.
+        let is_covered = index > 0
+            || run.first_offset <= start.offset
+                && run.first_epoch.0 <= producer.epoch.0.saturating_add(1);
+        is_covered.then_some(run.is_commit)
     }
 
-    /// Returns the producer IDs that the outcomes refer to, with duplicates.
-    pub fn producer_ids(&self) -> impl Iterator<Item = ProducerId> {
-        let of_markers = self.first_markers.iter().map(|it| it.producer.id);
-        self.ranges
-            .iter()
-            .map(|it| it.producer_id)
-            .chain(of_markers)
-    }
-
-    /// Updates the outcomes of `next`, which follows `previous`.
-    pub(crate) fn update(
-        previous: Option<&Transaction>,
-        next: &mut Transaction,
-        losses: &dyn LogLosses,
-    ) {
-        if let Some(prepared) = previous.filter(|it| it.state.is_ending()) {
-            next.outcomes.add(prepared, losses, next.updated_at);
-        }
-        if previous.is_none_or(|it| it.producer.id != next.producer.id) {
-            next.outcomes.coordinator_losses = losses.coordinator_losses();
-        }
-    }
-
-    fn add(&mut self, prepared: &Transaction, losses: &dyn LogLosses, now: Timestamp) {
-        let (mut producer, is_commit) = (prepared.producer, prepared.state == State::PrepareCommit);
-        if prepared.client_version.bumps_epoch() {
-            producer.epoch.0 = producer.epoch.0.saturating_sub(1);
-            // A coordinator that has lost records may reuse the epoch of an unfinished transaction.
-            if !is_commit || self.coordinator_losses == losses.coordinator_losses() {
-                self.add_epoch(producer, is_commit);
+    /// Adds a marker of a prepared or completed transaction, unless it is known.
+    pub(crate) fn add(&mut self, transaction: &Transaction, marker: &WrittenMarker) {
+        let is_commit = matches!(
+            transaction.state,
+            State::PrepareCommit | State::CompleteCommit
+        );
+        let producer_id = match transaction.state.has_ended() {
+            true => transaction.previous_producer_id,
+            false => transaction.producer.id,
+        };
+        let runs = self
+            .runs
+            .entry(producer_id)
+            .or_default()
+            .entry(marker.partition)
+            .or_default();
+        let (last, updated_at) = (marker.position, transaction.updated_at);
+        match runs.last_mut() {
+            Some(run) if run.last >= last => {}
+            Some(run) if run.is_commit == is_commit => {
+                (run.last, run.updated_at) = (last, updated_at)
             }
-        }
-        let markers = &mut self.first_markers;
-        markers.retain(|it| now.0.saturating_sub(it.written_at.0) < FIRST_MARKER_RETENTION_MS);
-        for partition in &prepared.partitions {
-            if let Some((rewind_epoch, time)) = losses.last_rewind(partition)
-                && prepared.started_at.0.saturating_sub(time.0) < CLOCK_SKEW_MS_MAX
-                && markers.len() < FIRST_MARKERS_MAX
-                && !markers
-                    .iter()
-                    .any(|it| it.rewind_epoch == rewind_epoch && it.partition == *partition)
-            {
-                markers.push(FirstMarker {
-                    producer,
+            _ => {
+                if runs.len() == RUNS_MAX {
+                    runs.remove(0);
+                }
+                runs.reserve_exact(1);
+                runs.push(Run {
                     is_commit,
-                    partition: partition.clone(),
-                    rewind_epoch,
-                    written_at: now,
+                    first_epoch: transaction.producer.epoch,
+                    first_offset: marker.first_offset,
+                    last,
+                    updated_at,
                 });
             }
         }
     }
 
-    fn add_epoch(&mut self, Producer { id, epoch }: Producer, is_commit: bool) {
-        let extended = self.ranges.pop_if(|it| {
-            (it.producer_id, it.is_commit) == (id, is_commit)
-                && it.epochs.end().0.checked_add(1) == Some(epoch.0)
+    /// Adds the markers in the record of a completed transaction.
+    pub(crate) fn replay(
+        &mut self,
+        previous: Option<&Transaction>,
+        completed: &Transaction,
+        markers: &[WrittenMarker],
+    ) {
+        // Kafka and releases before 0.4.0 neither report nor store their markers.
+        if let Some(prepared) = previous.filter(|it| it.partitions.len() > markers.len()) {
+            self.runs.remove(&prepared.producer.id);
+        }
+        markers.iter().for_each(|it| self.add(completed, it));
+    }
+
+    /// Forgets the partitions to which a producer has not written since `time`.
+    pub(crate) fn expire(&mut self, time: Timestamp) {
+        self.runs.retain(|_, partitions| {
+            partitions.retain(|_, runs| runs.last().is_some_and(|it| it.updated_at > time));
+            !partitions.is_empty()
         });
-        let first = extended.map_or(epoch, |it| *it.epochs.start());
-        self.ranges.push(EpochRange {
-            producer_id: id,
-            is_commit,
-            epochs: first..=epoch,
-        });
-        if self.ranges.len() > RANGES_MAX {
-            self.ranges.remove(0);
-        }
-    }
-
-    /// Parses the output of `Display`, and skips the lines that it does not understand.
-    #[must_use]
-    pub fn parse(text: &[u8]) -> Self {
-        let mut outcomes = Self::default();
-        for line in String::from_utf8_lossy(text).lines() {
-            outcomes.add_line(line);
-        }
-        outcomes
-    }
-
-    fn add_line(&mut self, line: &str) -> Option<()> {
-        let parse_epoch = |text: &str| text.parse().ok().map(ProducerEpoch);
-        match Vec::from_iter(line.split(' '))[..] {
-            ["losses", count] => self.coordinator_losses = count.parse().ok()?,
-            ["epochs", id, first, last, is_commit] => self.ranges.push(EpochRange {
-                producer_id: ProducerId(id.parse().ok()?),
-                is_commit: is_commit.parse().ok()?,
-                epochs: parse_epoch(first)?..=parse_epoch(last)?,
-            }),
-            ["marker", id, epoch, topic, index, rewind, time, is_commit] => {
-                self.first_markers.push(FirstMarker {
-                    producer: Producer {
-                        id: ProducerId(id.parse().ok()?),
-                        epoch: parse_epoch(epoch)?,
-                    },
-                    is_commit: is_commit.parse().ok()?,
-                    partition: TopicPartition {
-                        topic: TopicName::trusted(topic),
-                        partition: PartitionIndex(index.parse().ok()?),
-                    },
-                    rewind_epoch: LeaderEpoch(rewind.parse().ok()?),
-                    written_at: Timestamp(time.parse().ok()?),
-                })
-            }
-            _ => return None,
-        }
-        Some(())
-    }
-}
-
-impl fmt::Display for Outcomes {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        if self.coordinator_losses != 0 {
-            writeln!(f, "losses {}", self.coordinator_losses)?;
-        }
-        for it in &self.ranges {
-            let (first, last) = (it.epochs.start(), it.epochs.end());
-            writeln!(
-                f,
-                "epochs {} {first} {last} {}",
-                it.producer_id, it.is_commit
-            )?;
-        }
-        for it in &self.first_markers {
-            let (Producer { id, epoch }, TopicPartition { topic, partition }) =
-                (it.producer, &it.partition);
-            writeln!(
-                f,
-                "marker {id} {epoch} {topic} {partition} {} {} {}",
-                it.rewind_epoch, it.written_at.0, it.is_commit
-            )?;
-        }
-        Ok(())
     }
 }

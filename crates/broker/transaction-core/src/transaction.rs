@@ -6,7 +6,10 @@ use std::sync::Arc;
 
 use types::{ProducerEpoch, ProducerId, Timestamp, TopicPartition};
 
-use crate::{InitProducer, Producer, State, TransactionError, TransactionVersion, TransactionalId};
+use crate::{
+    InitProducer, Producer, State, TransactionError, TransactionVersion, TransactionalId,
+    WrittenMarker,
+};
 
 /// The metadata of one transactional ID.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -38,6 +41,8 @@ pub struct TransactionRecord {
     pub value: Option<Arc<Transaction>>,
     /// The cluster's `transaction.version`, which selects the record format.
     pub version: TransactionVersion,
+    /// The markers of the transaction that this record completes.
+    pub markers: Vec<WrittenMarker>,
 }
 
 /// Timeout value that disables the timeout. Kafka reserves it for two-phase commit.

@@ -6,15 +6,16 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use coordinator_core::{Shard, Step, Ticket, WriteFailure};
-use types::{Instant, ProducerId, Timestamp};
+use types::{Instant, PartitionIndex, ProducerId, Timestamp, TopicId};
 
 use crate::ending::{CompletionBacklog, PendingCompletions};
 use crate::invariants::assert_transition;
+use crate::outcomes::Outcomes;
 use crate::parked::{ParkedRequest, ParkedRequests};
 use crate::{
-    AddPartitions, InitProducer, LogLosses, Marker, MarkerResult, Outcomes, Producer, ProducerIds,
-    State, Transaction, TransactionError, TransactionRecord, TransactionSettings,
-    TransactionSuccess, TransactionVersion, TransactionalId, VerifyPartitions,
+    AddPartitions, InitProducer, LogPosition, Marker, MarkerResult, Producer, ProducerIds, State,
+    Transaction, TransactionError, TransactionRecord, TransactionSettings, TransactionSuccess,
+    TransactionVersion, TransactionalId, VerifyPartitions,
 };
 
 /// Maximum number of transactional IDs expired per batch.
@@ -28,8 +29,7 @@ pub struct Transactions {
     settings: TransactionSettings,
     /// The cluster's `transaction.version`.
     version: TransactionVersion,
-    /// `None` until the shard has received metadata.
-    losses: Option<Arc<dyn LogLosses>>,
+    outcomes: Outcomes,
     by_id: BTreeMap<TransactionalId, Arc<Transaction>>,
     /// Transactional IDs in the `Ongoing` state.
     ongoing: BTreeSet<TransactionalId>,
@@ -47,7 +47,7 @@ impl Transactions {
         Self {
             settings,
             version: TransactionVersion::INITIAL,
-            losses: None,
+            outcomes: Outcomes::default(),
             by_id: BTreeMap::new(),
             ongoing: BTreeSet::new(),
             completions: PendingCompletions::default(),
@@ -62,8 +62,16 @@ impl Transactions {
         self.version = version;
     }
 
-    pub fn set_losses(&mut self, losses: Arc<dyn LogLosses>) {
-        self.losses = Some(losses);
+    /// Returns whether a transaction was committed, or `None` if it is not known to have ended.
+    /// `start` is its first offset in the partition, with the leader epoch of any of its batches.
+    #[must_use]
+    pub fn outcome(
+        &self,
+        producer: Producer,
+        partition: (TopicId, PartitionIndex),
+        start: LogPosition,
+    ) -> Option<bool> {
+        self.outcomes.find(producer, partition, start)
     }
 
     #[must_use]
@@ -260,10 +268,23 @@ impl Transactions {
     /// Applies marker results and completes the transactions whose markers are all written.
     pub fn on_marker_results(&mut self, results: &[MarkerResult], step: &mut Step<'_, Self>) {
         let now = step.now.instant;
-        let complete = results
-            .iter()
-            .filter(|result| self.completions.apply_result(now, result));
-        let complete: Vec<_> = complete.map(|result| result.id.clone()).collect();
+        let mut complete = Vec::new();
+        for result in results {
+            if let Some(prepared) = self.by_id.get(&result.id)
+                && self.completions.awaits(result)
+            {
+                // A partition can lose its marker while another one still awaits its own.
+                result
+                    .written
+                    .iter()
+                    .for_each(|it| self.outcomes.add(prepared, it));
+                complete.extend(
+                    self.completions
+                        .apply_result(now, result)
+                        .then(|| result.id.clone()),
+                );
+            }
+        }
         self.complete_transactions(complete.iter(), step);
     }
 
@@ -364,6 +385,7 @@ impl Transactions {
     fn expire_unused_ids(&mut self, step: &mut Step<'_, Self>) {
         let expiration = i64::try_from(self.settings.expiration.as_millis()).unwrap_or(i64::MAX);
         let unused_since = step.now.wall.0.saturating_sub(expiration);
+        self.outcomes.expire(Timestamp(unused_since));
         let is_expired = |transaction: &Transaction| {
             let is_open = transaction.state == State::Ongoing || transaction.state.is_ending();
             !is_open && transaction.updated_at.0 <= unused_since
@@ -386,18 +408,17 @@ impl Transactions {
         id.ok_or(TransactionError::NoProducerId)
     }
 
-    fn build_record(
-        &self,
-        id: &TransactionalId,
-        mut value: Option<Transaction>,
-    ) -> TransactionRecord {
-        if let (Some(next), Some(losses)) = (&mut value, &self.losses) {
-            Outcomes::update(self.get(id.as_str()), next, &**losses);
-        }
+    fn build_record(&self, id: &TransactionalId, value: Option<Transaction>) -> TransactionRecord {
         TransactionRecord {
             id: id.clone(),
             value: value.map(Arc::new),
             version: self.version,
+            markers: self
+                .completions
+                .written
+                .get(id)
+                .cloned()
+                .unwrap_or_default(),
         }
     }
 }
@@ -417,7 +438,12 @@ impl Shard for Transactions {
         } else {
             self.ongoing.remove(&record.id);
         }
-        self.by_id.insert(record.id.clone(), Arc::clone(value));
+        let previous = self.by_id.insert(record.id.clone(), Arc::clone(value));
+        if value.state.has_ended() {
+            self.completions.written.remove(&record.id);
+            self.outcomes
+                .replay(previous.as_deref(), value, &record.markers);
+        }
     }
 
     fn on_written(&mut self, records: &[TransactionRecord]) {

@@ -1,6 +1,6 @@
 //! The leader epochs in which a partition may have lost committed records.
 
-use types::{LeaderEpoch, Timestamp};
+use types::{LeaderEpoch, LogBranch, Offset, Timestamp};
 
 use crate::{Image, PartitionRegistration};
 
@@ -14,6 +14,33 @@ pub struct Rewind {
 }
 
 impl PartitionRegistration {
+    /// Returns the epoch of the last unclean election or rewind, or 0.
+    #[must_use]
+    pub fn branch_epoch(&self) -> LeaderEpoch {
+        self.last_unclean_epoch
+            .unwrap_or_default()
+            .max(self.last_rewind.epoch)
+    }
+
+    /// Returns whether a branch has begun whose start no leader has reported yet.
+    #[must_use]
+    pub fn awaits_branch(&self) -> bool {
+        self.branch.epoch < self.branch_epoch() && self.branch_epoch() <= self.leader_epoch
+    }
+
+    /// Returns the branch of the current or last leader.
+    #[must_use]
+    pub fn current_branch(&self) -> LogBranch {
+        match self.awaits_branch() {
+            true => LogBranch {
+                epoch: self.branch_epoch(),
+                parent_epoch: LeaderEpoch::NONE,
+                start_offset: Offset::NONE,
+            },
+            false => self.branch,
+        }
+    }
+
     /// Returns whether a rewind that a broker has requested in `epoch` must still be recorded.
     #[must_use]
     pub fn awaits_rewind(&self, epoch: LeaderEpoch) -> bool {
@@ -26,9 +53,6 @@ impl Image {
     /// 0. The partition may lack committed records of earlier epochs, and reuse their offsets.
     #[must_use]
     pub fn last_loss(&self, partition: &PartitionRegistration) -> LeaderEpoch {
-        let unclean = partition.last_unclean_epoch.unwrap_or_default();
-        unclean
-            .max(partition.last_rewind.epoch)
-            .max(self.last_rollback())
+        partition.branch_epoch().max(self.last_rollback())
     }
 }

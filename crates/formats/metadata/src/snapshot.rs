@@ -219,6 +219,9 @@ impl PartitionRegistration {
             last_unclean_epoch: self.last_unclean_epoch.unwrap_or(LeaderEpoch::NONE).0,
             rewind_epoch: self.last_rewind.epoch.0,
             rewind_timestamp: self.last_rewind.time.0,
+            branch_epoch: self.branch.epoch.0,
+            branch_parent_epoch: self.branch.parent_epoch.0,
+            branch_start_offset: self.branch.start_offset.0,
             last_known_elr: unless_empty(&self.last_known_eligible_leaders),
         }
     }

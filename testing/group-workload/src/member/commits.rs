@@ -314,6 +314,8 @@ fn commit_request(group_id: Text, commit: &Commit, offset: i64) -> OffsetCommitR
     let partition = OffsetCommitRequestPartition {
         partition_index: commit.partition.index,
         committed_offset: offset,
+        // The offsets are counters, which a loss of records must not limit to the end of the log.
+        committed_leader_epoch: i32::MAX,
         ..OffsetCommitRequestPartition::default()
     };
     OffsetCommitRequest {

@@ -7,10 +7,16 @@ use crate::ledger::{elect_uncleanly, leader, recover, setups, start_ledger};
 use crate::restored_transactions::{add_partition, begin, produce_request};
 use crate::volumes::{start_on, use_directories};
 
-const RESULTS: [[TxnResult; 2]; 2] = [
-    [TxnResult::Commit, TxnResult::Abort],
-    [TxnResult::Abort, TxnResult::Commit],
-];
+/// Returns both transaction versions, with opposite results for two transactions.
+fn cases() -> impl Iterator<Item = (bool, [TxnResult; 2])> {
+    let results = [
+        [TxnResult::Commit, TxnResult::Abort],
+        [TxnResult::Abort, TxnResult::Commit],
+    ];
+    [false, true]
+        .into_iter()
+        .flat_map(move |it| results.map(|results| (it, results)))
+}
 
 /// A producer whose coordinator is member 1.
 struct Producer {
@@ -92,10 +98,7 @@ impl Producer {
 
 #[test]
 fn marker_that_went_to_empty_disk_reaches_original_log() {
-    for (bumps_epoch, [first, second]) in [false, true]
-        .into_iter()
-        .flat_map(|it| RESULTS.map(|results| (it, results)))
-    {
+    for (bumps_epoch, [first, second]) in cases() {
         let producer = &mut Producer::start(&[3], bumps_epoch);
         start_on(&mut producer.fixture, 2, "/empty");
         producer.end(first);
@@ -143,8 +146,8 @@ fn waiting_marker_does_not_end_earlier_transaction() {
 
 #[test]
 fn outcome_survives_unclean_election() {
-    for [first, second] in RESULTS {
-        let producer = &mut Producer::start(&[3, 4], true);
+    for (bumps_epoch, [first, second]) in cases() {
+        let producer = &mut Producer::start(&[3, 4], bumps_epoch);
         producer.fixture.stop_node(3);
         producer.end(first);
         producer.write();
@@ -153,6 +156,8 @@ fn outcome_survives_unclean_election() {
         producer.fixture.start_node(3);
         producer.fixture.run_for_secs(10);
         elect_uncleanly(&mut producer.fixture, 1);
+        // A client would get a new epoch after the gap in its sequence numbers.
+        producer.sequence = i32::from(!bumps_epoch);
         producer.assert_separate_outcomes(second);
     }
 }
@@ -166,6 +171,56 @@ fn open_transaction_continues_after_power_failure() {
         .crash(2, environment_sim::Crash::Machine);
     recover(&mut producer.fixture);
     producer.write();
+    producer.end(TxnResult::Commit);
+    assert_eq!(producer.aborted(), [0; 0]);
+}
+
+#[test]
+fn outcome_is_known_while_another_partition_awaits_its_marker() {
+    let producer = &mut Producer::start(&[3], true);
+    producer
+        .fixture
+        .create_assigned_topic("other", &[&[4]], &[]);
+    let mut request = produce_request("other", (producer.id, 0), 0);
+    request.transactional_id = Some(TOPIC.into());
+    assert_eq!(
+        producer.fixture.send_to(3, 12, &request).responses[0].partition_responses[0].error_code,
+        0
+    );
+    producer.fixture.stop_node(3);
+    start_on(&mut producer.fixture, 2, "/empty");
+    producer.end(TxnResult::Abort);
+    start_on(&mut producer.fixture, 2, "/data");
+    assert_eq!(producer.aborted(), [1]);
+}
+
+#[test]
+fn marker_alone_does_not_displace_original_log() {
+    let producer = &mut Producer::start(&[3], true);
+    for directories in ["/data,/b", "/b"] {
+        start_on(&mut producer.fixture, 2, directories);
+    }
+    producer.end(TxnResult::Abort);
+    start_on(&mut producer.fixture, 2, "/data,/b");
+    producer.assert_separate_outcomes(TxnResult::Commit);
+}
+
+#[test]
+fn markers_of_deleted_topic_do_not_end_transaction() {
+    let producer = &mut Producer::start(&[3], false);
+    producer.end(TxnResult::Abort);
+    producer.fixture.delete_topic(TOPIC);
+    producer
+        .fixture
+        .create_assigned_topic(TOPIC, &[&[3]], &[("flush.messages", "1")]);
+    crate::ledger::write(&mut producer.fixture, 0);
+    producer.write();
+    producer
+        .fixture
+        .cluster
+        .crash(2, environment_sim::Crash::Machine);
+    producer.fixture.start_node(2);
+    producer.fixture.run_for_secs(30);
     producer.end(TxnResult::Commit);
     assert_eq!(producer.aborted(), [0; 0]);
 }

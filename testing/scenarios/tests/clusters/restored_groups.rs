@@ -34,8 +34,8 @@ pub(crate) fn committed_offset(fixture: &mut Fixture) -> (i64, i32) {
 }
 
 /// Starts a cluster whose group coordinator is on member 1, and whose only replica is on member 2.
-pub(crate) fn start_with_group(setup: Setup) -> Fixture {
-    let mut fixture = start_ledger(1, setup, "");
+pub(crate) fn start_with_group(seed: u64, setup: Setup) -> Fixture {
+    let mut fixture = start_ledger(seed, setup, "");
     fixture.create_assigned_topic("__consumer_offsets", &[&[2]], &[]);
     fixture.reassign(TOPIC, &[3]);
     fixture.run_for_secs(2);
@@ -54,7 +54,7 @@ fn restore_replica(fixture: &mut Fixture, backup: &DiskCopy) {
 #[test]
 fn group_resumes_at_first_record_that_was_written_after_restore() {
     for setup in setups().step_by(2) {
-        let fixture = &mut start_with_group(setup);
+        let fixture = &mut start_with_group(1, setup);
         let backup = back_up(fixture, 2);
         (0..3).for_each(|_| write(fixture, 1));
         commit_offset(fixture, 4);
@@ -69,7 +69,7 @@ fn group_resumes_at_first_record_that_was_written_after_restore() {
 
 #[test]
 fn group_follows_second_restore_from_older_backup() {
-    let fixture = &mut start_with_group(setups().next().unwrap());
+    let fixture = &mut start_with_group(1, setups().next().unwrap());
     let backups = [(); 2].map(|()| {
         let backup = back_up(fixture, 2);
         write(fixture, 1);
@@ -85,7 +85,7 @@ fn group_follows_second_restore_from_older_backup() {
 
 #[test]
 fn offset_of_offline_partition_has_epoch_from_before_restore() {
-    let fixture = &mut start_with_group(setups().next().unwrap());
+    let fixture = &mut start_with_group(1, setups().next().unwrap());
     let backup = back_up(fixture, 2);
     commit_offset(fixture, 4);
     let epoch = fixture.partition(TOPIC, 0).leader_epoch;
@@ -96,7 +96,7 @@ fn offset_of_offline_partition_has_epoch_from_before_restore() {
 
 #[test]
 fn group_waits_for_its_limit_again_after_leader_was_unreachable() {
-    let fixture = &mut start_with_group(setups().next().unwrap());
+    let fixture = &mut start_with_group(1, setups().next().unwrap());
     let backup = back_up(fixture, 2);
     commit_offset(fixture, 4);
     restore_replica(fixture, &backup);
@@ -110,7 +110,7 @@ fn group_waits_for_its_limit_again_after_leader_was_unreachable() {
 #[test]
 fn group_follows_restore_that_metadata_has_lost() {
     for is_first_broker_old in [false, true] {
-        let fixture = &mut start_with_group(setups().next().unwrap());
+        let fixture = &mut start_with_group(1, setups().next().unwrap());
         let backup = back_up(fixture, 2);
         commit_offset(fixture, 4);
         let [metadata, broker] = [0, 3].map(|it| fixture.disk(it).copy());
@@ -131,7 +131,7 @@ fn group_follows_restore_that_metadata_has_lost() {
 
 #[test]
 fn retention_of_offsets_starts_again_after_restore() {
-    let fixture = &mut start_with_group(setups().next().unwrap());
+    let fixture = &mut start_with_group(1, setups().next().unwrap());
     commit_offset(fixture, 1);
     restore(fixture, &[]);
     fixture.run_for_secs(120);
@@ -155,7 +155,7 @@ fn retention_of_offsets_starts_again_after_restore() {
 
 #[test]
 fn offset_with_own_retention_is_kept_until_rollback_is_accepted() {
-    let fixture = &mut start_with_group(setups().next().unwrap());
+    let fixture = &mut start_with_group(1, setups().next().unwrap());
     commit_offset(fixture, 0);
     let mut request = offset_commit_request(GROUP, TOPIC, 1);
     request.retention_time_ms = 60_000;
@@ -172,7 +172,7 @@ fn offset_with_own_retention_is_kept_until_rollback_is_accepted() {
 
 #[test]
 fn lost_rollback_does_not_limit_later_commit() {
-    let fixture = &mut start_with_group(setups().next().unwrap());
+    let fixture = &mut start_with_group(1, setups().next().unwrap());
     let backup = back_up(fixture, 2);
     let metadata = fixture.disk(0).copy();
     restore_replica(fixture, &backup);

@@ -14,7 +14,7 @@ use crate::volumes::start_on;
 #[test]
 fn group_resumes_at_first_record_on_replaced_or_older_disk() {
     for (setup, is_empty) in setups().zip([true, false, false, true]) {
-        let fixture = &mut start_with_group(setup);
+        let fixture = &mut start_with_group(1, setup);
         let backup = back_up(fixture, 2);
         (0..3).for_each(|_| write(fixture, 1));
         commit_offset(fixture, 4);
@@ -35,7 +35,7 @@ fn group_resumes_at_first_record_on_replaced_or_older_disk() {
 
 #[test]
 fn commit_while_partition_waits_is_limited_too() {
-    let fixture = &mut start_with_group(setups().next().unwrap());
+    let fixture = &mut start_with_group(1, setups().next().unwrap());
     fixture.reassign(TOPIC, &[3, 4]);
     for member in 2..4 {
         fixture.stop_node(member);
@@ -51,7 +51,7 @@ fn commit_while_partition_waits_is_limited_too() {
 
 #[test]
 fn rewind_is_requested_again_after_crash() {
-    let fixture = &mut start_with_group(setups().next().unwrap());
+    let fixture = &mut start_with_group(1, setups().next().unwrap());
     fixture.stop_node(2);
     let disk = fixture.disk(2);
     disk.remove_dir_all(format!("/data/{TOPIC}-0").as_ref())
@@ -77,7 +77,7 @@ fn rewind_is_requested_again_after_crash() {
 #[test]
 fn group_resumes_at_first_record_after_power_failure() {
     for setup in setups() {
-        let fixture = &mut start_with_group(setup);
+        let fixture = &mut start_with_group(1, setup);
         fixture.alter_config((TOPIC_RESOURCE, TOPIC), "flush.messages", "1000");
         // A crash may keep the unflushed records.
         let end = (0..20).find_map(|_| {
@@ -96,7 +96,7 @@ fn group_resumes_at_first_record_after_power_failure() {
 #[test]
 fn group_resumes_at_first_record_after_unclean_election() {
     for setup in setups() {
-        let fixture = &mut start_with_group(setup);
+        let fixture = &mut start_with_group(1, setup);
         fixture.reassign(TOPIC, &[3, 4]);
         fixture.run_for_secs(5);
         fixture.stop_node(3);
@@ -113,7 +113,7 @@ fn group_resumes_at_first_record_after_unclean_election() {
 
 #[test]
 fn offset_is_unchanged_if_no_record_was_lost() {
-    let fixture = &mut start_with_group(setups().next().unwrap());
+    let fixture = &mut start_with_group(1, setups().next().unwrap());
     (0..3).for_each(|_| write(fixture, 1));
     for offset in 1..5 {
         commit_offset(fixture, offset);
@@ -129,7 +129,7 @@ fn offset_is_unchanged_if_no_record_was_lost() {
 #[test]
 fn group_returns_to_its_offset_in_original_log() {
     for (setup, original) in setups().zip([2, 0, 2, 6]) {
-        let fixture = &mut start_with_group(setup);
+        let fixture = &mut start_with_group(1, setup);
         (0..5).for_each(|_| write(fixture, 1));
         if original > 0 {
             commit_offset(fixture, original);
@@ -152,7 +152,7 @@ fn group_returns_to_its_offset_in_original_log() {
 
 #[test]
 fn group_follows_rewind_that_metadata_has_lost() {
-    let fixture = &mut start_with_group(setups().next().unwrap());
+    let fixture = &mut start_with_group(1, setups().next().unwrap());
     commit_offset(fixture, 1);
     let metadata = fixture.disk(0).copy();
     start_on(fixture, 2, "/empty");
@@ -164,7 +164,7 @@ fn group_follows_rewind_that_metadata_has_lost() {
 
 #[test]
 fn offset_in_old_format_is_dated_by_its_time() {
-    let fixture = &mut start_with_group(setups().next().unwrap());
+    let fixture = &mut start_with_group(1, setups().next().unwrap());
     commit_offset(fixture, 0);
     let mut request = scenarios::offset_commit_request(scenarios::GROUP, TOPIC, 1);
     request.retention_time_ms = 3_600_000;
@@ -173,4 +173,30 @@ fn offset_in_old_format_is_dated_by_its_time() {
     start_on(fixture, 2, "/empty");
     write(fixture, 2);
     assert_eq!(committed_offset(fixture).0, 0);
+}
+
+#[test]
+fn group_keeps_its_progress_in_quiet_partition() {
+    for (setup, fixed) in setups().zip(["", ",/b", ",/b", ""]) {
+        let fixture = &mut start_with_group(1, setup);
+        start_on(fixture, 2, &format!("/data{fixed}"));
+        (0..5).for_each(|_| write(fixture, 1));
+        for offset in [2, 5, 3] {
+            commit_offset(fixture, offset);
+            start_on(fixture, 2, &format!("/empty{offset}{fixed}"));
+            assert_eq!(committed_offset(fixture).0, 0);
+            commit_offset(fixture, 0);
+            start_on(fixture, 2, &format!("/data{fixed}"));
+            assert_eq!(committed_offset(fixture).0, offset);
+        }
+    }
+}
+
+#[test]
+fn offset_has_epoch_while_partition_is_offline() {
+    let fixture = &mut start_with_group(1, setups().next().unwrap());
+    commit_offset(fixture, 1);
+    let epoch = fixture.partition(TOPIC, 0).leader_epoch;
+    fixture.stop_node(2);
+    assert_eq!(committed_offset(fixture), (1, epoch.0));
 }

@@ -132,7 +132,7 @@ impl ClusterView for ClusterSnapshot {
         let partition = self.image.topic(topic.as_str())?.partition(index)?;
         Some(LogVersion {
             leader_epoch: partition.leader_epoch,
-            rewind_epoch: partition.last_rewind.epoch,
+            branch: partition.current_branch(),
         })
     }
 

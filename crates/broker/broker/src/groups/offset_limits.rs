@@ -171,13 +171,13 @@ impl OffsetLimits {
             .history
             .log
             .or_else(|| estimate_log_version(image, partition, committed.commit_timestamp));
-        let Some(log) = log.filter(|it| {
-            it.leader_epoch < image.last_loss(partition) || partition.has_no_complete_replica()
-        }) else {
+        let Some(log) = log
+            .filter(|it| it.leader_epoch < image.last_loss(partition) || !partition.has_leader())
+        else {
             return true;
         };
         let mut must_wait = false;
-        let offset = committed.resume_offset(log, partition.last_rewind.epoch, |epoch| {
+        let offset = committed.resume_offset(log, |epoch| {
             let key = Key {
                 topic: topic.id,
                 partition: fetched.partition,

@@ -14,7 +14,7 @@ use transaction_core::{State, Transaction, TransactionalId};
 use types::Timestamp;
 
 use super::TransactionCoordinator;
-use super::hanging::unfiltered;
+use super::hanging::{outcomes, unfiltered};
 use crate::api::access::{Operation, Resource};
 use crate::api::request::Request;
 
@@ -50,8 +50,17 @@ pub(crate) fn list_transactions(
     };
     let mut transaction_states = Vec::new();
     let mut coverage = Vec::new();
+    let mut outcomes = vec![
+        outcomes::UNKNOWN;
+        if is_unfiltered {
+            body.in_doubt.len()
+        } else {
+            0
+        }
+    ];
     let result = txn_coordinator.read_all_with_leadership(|leadership, transactions| {
         coverage.extend(is_unfiltered.then(|| unfiltered::coverage(leadership)));
+        outcomes::find_all(transactions, &body.in_doubt, &mut outcomes);
         let matching = transactions.iter();
         let matching = matching.filter(|(id, it)| matches(id, it) && may_describe(id));
         transaction_states.extend(matching.map(|(id, transaction)| TransactionState {
@@ -66,6 +75,7 @@ pub(crate) fn list_transactions(
         Ok(()) => ListTransactionsResponse {
             unknown_state_filters: unknown.cloned().chain(coverage).collect(),
             transaction_states,
+            outcomes,
             ..ListTransactionsResponse::default()
         },
         Err(error) => error_response(error.error_code()),

@@ -9,13 +9,14 @@ use environment::CallError;
 use metadata::Image;
 use protocol::ErrorCode;
 use protocol::messages::write_txn_markers::{
-    WritableTxnMarker, WritableTxnMarkerTopic, WriteTxnMarkersRequest, WriteTxnMarkersResponse,
+    WritableTxnMarker, WritableTxnMarkerPartitionResult, WritableTxnMarkerTopic,
+    WriteTxnMarkersRequest, WriteTxnMarkersResponse,
 };
 use replicas::runtime::calls::{CallIds, Calls, LANE_MARKERS};
 use replicas::runtime::context::Context;
 use replicas::runtime::shared::Shared;
-use transaction_core::{Marker, MarkerOutcome, MarkerResult};
-use types::{BrokerId, TopicPartition};
+use transaction_core::{LogPosition, Marker, MarkerOutcome, MarkerResult, WrittenMarker};
+use types::{BrokerId, LeaderEpoch, Offset, PartitionIndex, TopicPartition};
 
 use super::TransactionCoordinator;
 use crate::coordinator::Leadership;
@@ -117,12 +118,14 @@ impl MarkerSender {
     ) {
         let errors = call_result.map(collect_errors).unwrap_or_default();
         let results = markers.into_iter().map(|(leadership, marker)| {
+            let mut written = Vec::new();
             let partitions = marker.partitions.iter();
             let outcomes = partitions.map(|partition| {
                 let mut errors = errors.get(&marker.producer.id.0).into_iter().flatten();
                 let error = errors.find(|it| {
                     *it.topic == *partition.topic.as_str() && it.partition == partition.partition.0
                 });
+                written.extend(error.and_then(|it| it.written));
                 let outcome = match error {
                     Some(error) => marker_outcome(&marker, partition, error.code),
                     None => MarkerOutcome::Retry,
@@ -130,7 +133,13 @@ impl MarkerSender {
                 (partition.clone(), outcome)
             });
             let outcomes = outcomes.collect();
-            (leadership, marker_result(&marker, outcomes))
+            (
+                leadership,
+                MarkerResult {
+                    written,
+                    ..marker_result(&marker, outcomes)
+                },
+            )
         });
         self.report_results(cx, results.collect());
     }
@@ -191,6 +200,7 @@ struct PartitionError {
     topic: Text,
     partition: i32,
     code: i16,
+    written: Option<WrittenMarker>,
 }
 
 fn collect_errors(response: WriteTxnMarkersResponse) -> ErrorsByProducer {
@@ -203,10 +213,22 @@ fn collect_errors(response: WriteTxnMarkersResponse) -> ErrorsByProducer {
                 topic: topic.name.clone(),
                 partition: partition.partition_index,
                 code: partition.error_code,
+                written: written_marker(partition),
             }));
         }
     }
     errors
+}
+
+fn written_marker(result: &WritableTxnMarkerPartitionResult) -> Option<WrittenMarker> {
+    (result.error_code == 0 && !result.topic_id.is_zero()).then_some(WrittenMarker {
+        partition: (result.topic_id, PartitionIndex(result.partition_index)),
+        position: LogPosition {
+            leader_epoch: LeaderEpoch(result.leader_epoch),
+            offset: Offset(result.offset),
+        },
+        first_offset: Offset(result.first_offset),
+    })
 }
 
 fn marker_outcome(marker: &Marker, partition: &TopicPartition, error: i16) -> MarkerOutcome {
@@ -230,5 +252,6 @@ fn marker_result(marker: &Marker, outcomes: Vec<(TopicPartition, MarkerOutcome)>
         id: marker.id.clone(),
         producer: marker.producer,
         outcomes,
+        written: Vec::new(),
     }
 }

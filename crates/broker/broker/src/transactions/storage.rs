@@ -9,17 +9,20 @@ use metadata::internal_topics::TRANSACTION_STATE;
 use metadata::{Delta, Image};
 use protocol::Message;
 use protocol::records::transaction::transaction_log::{
-    PartitionsSchema, TransactionLogKey, TransactionLogValue,
+    PartitionsSchema, StoredMarker, TransactionLogKey, TransactionLogValue,
 };
 use protocol::records::{CoordinatorKey, decode_value, encode_key, encode_value};
 use records::Compression;
 use replicas::runtime::shared::Shared;
 use settings::BrokerConfig;
 use transaction_core::{
-    Producer, ProducerIds, State, Transaction, TransactionRecord, TransactionSettings,
-    TransactionVersion, Transactions,
+    LogPosition, Producer, ProducerIds, State, Transaction, TransactionRecord, TransactionSettings,
+    TransactionVersion, Transactions, WrittenMarker,
 };
-use types::{PartitionIndex, ProducerEpoch, ProducerId, Timestamp, TopicName, TopicPartition};
+use types::{
+    LeaderEpoch, Offset, PartitionIndex, ProducerEpoch, ProducerId, Timestamp, TopicName,
+    TopicPartition,
+};
 
 use crate::coordinator::{StorageConfig, StoredShard};
 
@@ -57,8 +60,12 @@ impl StoredShard for Transactions {
         })?;
         let has_tags = record.version >= TransactionVersion::TAGGED_FIELDS;
         let value = record.value.as_ref();
-        let value =
-            value.map(|value| encode_value(&to_log_value(value, has_tags), has_tags.into()));
+        let value = value.map(|value| {
+            encode_value(
+                &to_log_value(value, &record.markers, has_tags),
+                has_tags.into(),
+            )
+        });
         Ok((key, value.transpose()?))
     }
 
@@ -69,12 +76,18 @@ impl StoredShard for Transactions {
         }
         let key = TransactionLogKey::decode(&mut reader, 0)?;
         let value = value.map(decode_value::<TransactionLogValue>).transpose()?;
+        let markers = value
+            .iter()
+            .flat_map(|it| &it.markers)
+            .map(decode_marker)
+            .collect();
         let value = match value.map(decode_transaction) {
             Some(None) => return Ok(None),
             value => value.flatten(),
         };
         Ok(Some(TransactionRecord {
             id: (&*key.transactional_id).into(),
+            markers,
             value: value.map(Arc::new),
             version: TransactionVersion::INITIAL,
         }))
@@ -102,7 +115,11 @@ impl StoredShard for Transactions {
     }
 }
 
-fn to_log_value(transaction: &Transaction, has_tags: bool) -> TransactionLogValue {
+fn to_log_value(
+    transaction: &Transaction,
+    markers: &[WrittenMarker],
+    has_tags: bool,
+) -> TransactionLogValue {
     let mut topics: Vec<PartitionsSchema> = Vec::new();
     for partition in &transaction.partitions {
         match topics.last_mut() {
@@ -132,7 +149,29 @@ fn to_log_value(transaction: &Transaction, has_tags: bool) -> TransactionLogValu
         previous_producer_id: transaction.previous_producer_id.0,
         next_producer_id: transaction.next_producer_id.0,
         client_transaction_version: transaction.client_version.0,
+        markers: markers.iter().map(encode_marker).collect(),
         ..value
+    }
+}
+
+fn encode_marker(marker: &WrittenMarker) -> StoredMarker {
+    StoredMarker {
+        topic_id: marker.partition.0,
+        partition_index: marker.partition.1.0,
+        leader_epoch: marker.position.leader_epoch.0,
+        offset: marker.position.offset.0,
+        first_offset: marker.first_offset.0,
+    }
+}
+
+fn decode_marker(marker: &StoredMarker) -> WrittenMarker {
+    WrittenMarker {
+        partition: (marker.topic_id, PartitionIndex(marker.partition_index)),
+        position: LogPosition {
+            leader_epoch: LeaderEpoch(marker.leader_epoch),
+            offset: Offset(marker.offset),
+        },
+        first_offset: Offset(marker.first_offset),
     }
 }
 
@@ -195,6 +234,7 @@ mod tests {
         for value in [Some(ongoing_transaction()), None] {
             let record = TransactionRecord {
                 id: "t".into(),
+                markers: Vec::new(),
                 value: value.map(Arc::new),
                 version: TransactionVersion::EPOCH_BUMP,
             };
@@ -209,6 +249,7 @@ mod tests {
     fn transaction_version_0_writes_record_without_tagged_fields() {
         let record = TransactionRecord {
             id: "t".into(),
+            markers: Vec::new(),
             value: Some(Arc::new(ongoing_transaction())),
             version: TransactionVersion::INITIAL,
         };

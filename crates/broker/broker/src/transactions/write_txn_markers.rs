@@ -9,7 +9,9 @@ use group_core::GroupResponse;
 use metadata::Image;
 use metadata::internal_topics::CONSUMER_OFFSETS;
 use protocol::ErrorCode;
-use protocol::messages::write_txn_markers::{WritableTxnMarker, WriteTxnMarkersRequest};
+use protocol::messages::write_txn_markers::{
+    WritableTxnMarker, WritableTxnMarkerPartitionResult, WriteTxnMarkersRequest,
+};
 use replica_core::AckOutcome;
 use replicas::Replicas;
 use replicas::partitions::{HostedPartition, Marker};
@@ -17,7 +19,7 @@ use replicas::runtime::context::Context;
 use replicas::runtime::deadlines::TimerEvent;
 use replicas::runtime::shared::{ImageView, Shared};
 use replicas::waiting::{MarkerResults, PendingMarkers, Slot, Waiter};
-use types::{PartitionIndex, ProducerEpoch, ProducerId};
+use types::{Offset, PartitionIndex, ProducerEpoch, ProducerId};
 
 use crate::api::access::{Operation, Resource, topic_without_acl_check};
 use crate::api::error_map;
@@ -66,8 +68,15 @@ pub(crate) fn write_txn_markers(
                     partition,
                 };
                 partition += 1;
-                let result = writer.write(cx, &marker, &topic.name, PartitionIndex(index), slot);
-                pending.record_result(slot, result.response, result.is_waiting);
+                if let Err(error) =
+                    writer.write(cx, &marker, &topic.name, PartitionIndex(index), slot)
+                {
+                    let result = WritableTxnMarkerPartitionResult {
+                        error_code: error.code(),
+                        ..Default::default()
+                    };
+                    pending.record_result(slot, result, false);
+                }
             }
         }
     }
@@ -102,7 +111,7 @@ struct MarkerWriter<'a> {
 }
 
 impl MarkerWriter<'_> {
-    /// Writes one marker. The result is provisional if the marker still has to be committed.
+    /// Writes one marker, and records its provisional result.
     fn write(
         &self,
         cx: &mut Context<'_>,
@@ -110,27 +119,41 @@ impl MarkerWriter<'_> {
         topic: &str,
         index: PartitionIndex,
         slot: Slot,
-    ) -> PartitionResult<ErrorCode> {
+    ) -> Result<(), ErrorCode> {
         if marker.producer_id < ProducerId(0) || marker.producer_epoch < ProducerEpoch(0) {
-            return PartitionResult::complete(ErrorCode::InvalidRequest);
+            return Err(ErrorCode::InvalidRequest);
         }
         let resolved = topic_without_acl_check(self.image, topic);
         let hosted = resolved.and_then(|resolved| self.replicas.partitions.get(resolved.id, index));
         if let (Some(resolved), None) = (resolved, &hosted) {
             self.replicas.deferred_logs.request((resolved.id, index));
         }
-        let hosted = hosted.ok_or(ErrorCode::UnknownTopicOrPartition);
-        match hosted {
-            Err(error) => PartitionResult::complete(error),
-            Ok(hosted) if hosted.lock().awaits_outcome(marker.producer_id) => {
-                PartitionResult::complete(ErrorCode::NotLeaderOrFollower)
-            }
-            Ok(_) if topic == CONSUMER_OFFSETS => {
-                self.write_via_group_coordinator(cx, marker, index, slot);
-                PartitionResult::waiting(ErrorCode::None)
-            }
-            Ok(hosted) => self.append(cx, marker, &hosted, slot),
-        }
+        let hosted = hosted.ok_or(ErrorCode::UnknownTopicOrPartition)?;
+        let position = hosted
+            .marker_position(marker.producer_id)
+            .ok_or(ErrorCode::NotLeaderOrFollower)?;
+        let result = if position.first_offset.is_none()
+            && self.replicas.awaits_original(&hosted, position.offset)
+        {
+            // After any write, the log would be preferred to its original.
+            PartitionResult::complete(ErrorCode::None)
+        } else if topic == CONSUMER_OFFSETS {
+            self.write_via_group_coordinator(cx, marker, index, slot);
+            PartitionResult::waiting(ErrorCode::None)
+        } else {
+            self.append(cx, marker, &hosted, slot)
+        };
+        let response = WritableTxnMarkerPartitionResult {
+            partition_index: index.0,
+            error_code: result.response.code(),
+            topic_id: hosted.topic_id(),
+            leader_epoch: position.leader_epoch.0,
+            offset: position.offset.0,
+            first_offset: position.first_offset.unwrap_or(Offset::NONE).0,
+        };
+        self.pending
+            .record_result(slot, response, result.is_waiting);
+        Ok(())
     }
 
     fn append(
@@ -199,7 +222,7 @@ impl MarkerWriter<'_> {
                     _ => None,
                 });
                 let error = outcome.err().map_or(ErrorCode::None, to_partition_error);
-                let markers = pending.complete(slot, |code| *code = error);
+                let markers = pending.complete(slot, |it| it.error_code = error.code());
                 markers.map(MarkerResults::into_response)
             },
         );
@@ -230,7 +253,7 @@ pub(crate) fn complete_marker(
     out: &mut Vec<Output>,
 ) {
     let (error, _) = error_map::ack_error(&partition.name, outcome);
-    let result = pending.complete(slot, |code| *code = error);
+    let result = pending.complete(slot, |it| it.error_code = error.code());
     if let Some(markers) = result {
         pending.to.send(&markers.into_response(), out);
     }
@@ -242,7 +265,7 @@ pub(crate) fn expire(pending: &Weak<PendingMarkers>, out: &mut Vec<Output>) {
     let Some(pending) = pending.upgrade() else {
         return;
     };
-    if let Some(markers) = pending.expire(|code| *code = ErrorCode::RequestTimedOut) {
+    if let Some(markers) = pending.expire(|it| it.error_code = ErrorCode::RequestTimedOut.code()) {
         pending.to.send(&markers.into_response(), out);
     }
 }

@@ -4,7 +4,7 @@
 //! where the leader epoch of its commit ends. If it has read a log that has since been replaced by
 //! the original, it must return to its last offset in the original.
 
-use types::{LeaderEpoch, Offset};
+use types::{LeaderEpoch, LogBranch, Offset};
 
 use crate::CommittedOffset;
 
@@ -14,8 +14,7 @@ const EARLIER_OFFSETS_MAX: usize = 4;
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct LogVersion {
     pub leader_epoch: LeaderEpoch,
-    /// The epoch in which the log has replaced another one, or 0.
-    pub rewind_epoch: LeaderEpoch,
+    pub branch: LogBranch,
 }
 
 impl LogVersion {
@@ -23,8 +22,8 @@ impl LogVersion {
     #[must_use]
     pub fn before(epoch: LeaderEpoch) -> Self {
         Self {
-            leader_epoch: LeaderEpoch(epoch.0 - 1),
-            rewind_epoch: LeaderEpoch(0),
+            leader_epoch: LeaderEpoch((epoch.0 - 1).max(0)),
+            branch: LogBranch::default(),
         }
     }
 }
@@ -33,7 +32,7 @@ impl LogVersion {
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct OffsetHistory {
     pub log: Option<LogVersion>,
-    /// The group's last offsets before the latest rewinds, newest first.
+    /// The group's last offsets in earlier branches, newest first.
     pub earlier: Box<[(Offset, LogVersion)]>,
 }
 
@@ -46,14 +45,10 @@ impl OffsetHistory {
     ) -> Self {
         let previous_log = previous
             .and_then(|it| it.history.log)
-            .unwrap_or(LogVersion::before(log.rewind_epoch));
+            .unwrap_or(LogVersion::before(log.branch.epoch));
         // The client may know a leader before the coordinator does.
         log.leader_epoch = log.leader_epoch.max(client_epoch);
-        if log.leader_epoch < log.rewind_epoch {
-            // The new log has no leader yet, so the offset is one of the replaced log.
-            log.rewind_epoch = previous_log.rewind_epoch;
-        }
-        let replaced = previous.filter(|_| previous_log.rewind_epoch != log.rewind_epoch);
+        let replaced = previous.filter(|_| previous_log.branch.epoch != log.branch.epoch);
         let older = previous
             .into_iter()
             .flat_map(|it| it.history.earlier.iter().copied());
@@ -69,23 +64,34 @@ impl OffsetHistory {
 }
 
 impl CommittedOffset {
-    /// Returns where the group resumes in a partition whose last rewind has `rewind_epoch`.
+    /// Returns where the group resumes in the partition's current log.
     ///
-    /// `epoch_end` returns the last epoch in the log that does not exceed its argument, and the end
-    /// offset of that epoch. If that is unknown, so is the result.
+    /// `epoch_end` returns the last epoch in that log that does not exceed its argument, and the
+    /// end offset of that epoch. If that is unknown, so is the result.
     pub fn resume_offset(
         &self,
         log: LogVersion,
-        rewind_epoch: LeaderEpoch,
         mut epoch_end: impl FnMut(LeaderEpoch) -> Option<(LeaderEpoch, Offset)>,
     ) -> Option<Offset> {
-        for &(offset, log) in [(self.offset, log)].iter().chain(&self.history.earlier) {
-            let (epoch, end) = epoch_end(log.leader_epoch)?;
-            if log.rewind_epoch == rewind_epoch || epoch >= log.rewind_epoch {
-                return Some(offset.min(end));
+        let mut read_up_to = self.offset.min(Offset::ZERO);
+        for &(
+            offset,
+            LogVersion {
+                leader_epoch,
+                branch,
+            },
+        ) in [(self.offset, log)].iter().chain(&self.history.earlier)
+        {
+            let (epoch, end) = epoch_end(leader_epoch)?;
+            let has_parent = epoch == branch.parent_epoch;
+            let is_same_log = epoch >= branch.epoch || has_parent && end <= branch.start_offset;
+            if is_same_log || branch.start_offset == Offset::NONE {
+                return Some(read_up_to.max(offset.min(end)));
+            }
+            if has_parent {
+                read_up_to = read_up_to.max(offset.min(branch.start_offset));
             }
         }
-        // The group has never read this log.
-        Some(self.offset.min(Offset::ZERO))
+        Some(read_up_to)
     }
 }

@@ -3,11 +3,12 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use metadata::{Delta, Image, PartitionChange, RemovalCause};
+use metadata::{Delta, Image, PartitionChange, PartitionRegistration, RemovalCause};
 use partition_log::Disposal;
 use replica_core::{Assignment, LeaderRecovery};
 use types::{LeaderEpoch, PartitionIndex, TopicId, TopicPartition};
 
+use super::HostedPartition;
 use super::opening::NewReplica;
 use crate::Replicas;
 use crate::runtime::context::Context;
@@ -137,14 +138,7 @@ impl Replicas {
                 cx.effects.failed_directories.push(failure);
             }
         }
-        self.substitutes.update(self.shared.id, &hosted, after);
-        self.log_reports.update(
-            self.shared.id,
-            &hosted,
-            after,
-            epoch_ahead,
-            &self.substitutes,
-        );
+        self.update_reports(&hosted, after, epoch_ahead);
         let (now, broker_id) = (cx.now.instant, self.shared.id);
         self.elr_ages
             .update(now, broker_id, (topic_id, index), change);
@@ -160,6 +154,23 @@ impl Replicas {
         }
     }
 
+    /// Updates what heartbeats report about a replica that has just applied `partition`.
+    fn update_reports(
+        &self,
+        hosted: &HostedPartition,
+        partition: &PartitionRegistration,
+        epoch_ahead: Option<LeaderEpoch>,
+    ) {
+        let (local, key) = (self.shared.id, (hosted.topic_id, hosted.name.partition));
+        self.substitutes.update(local, hosted, partition);
+        self.substitutes.check_branch(local, hosted, partition);
+        self.log_reports
+            .update(local, hosted, partition, epoch_ahead, &self.substitutes);
+        if self.branch_reports.update(local, key, partition) {
+            self.log_reports.request_heartbeat();
+        }
+    }
+
     /// Stops hosting a partition. The log is deleted only if a metadata record removed the replica.
     /// If the replica is merely absent from a snapshot, the log moves to a `-stray` directory.
     fn stop_hosting(
@@ -171,6 +182,7 @@ impl Replicas {
     ) {
         self.offline_directories.remove_replica(topic, index);
         self.log_reports.remove((topic, index));
+        self.branch_reports.remove((topic, index));
         self.elr_ages.remove((topic, index));
         self.substitutes.set_pending((topic, index), None);
         let Some(hosted) = self.partitions.remove(topic, index) else {
@@ -269,7 +281,7 @@ fn log_corrected_values(image: &Image, delta: &Delta) {
 
 /// Converts a partition registration to an [`Assignment`]. If `must_yield` is set, the assignment
 /// has no leader.
-fn to_assignment(partition: &metadata::PartitionRegistration, must_yield: bool) -> Assignment {
+fn to_assignment(partition: &PartitionRegistration, must_yield: bool) -> Assignment {
     let replicas = partition.replicas.iter().copied();
     let is_withdrawn = |id: &_| partition.directory(*id) == Some(metadata::LOST_DIRECTORY);
     Assignment {

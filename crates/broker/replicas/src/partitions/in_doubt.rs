@@ -5,7 +5,7 @@
 
 use std::collections::BTreeSet;
 
-use types::{LeaderEpoch, ProducerId};
+use types::{LeaderEpoch, Offset, ProducerId};
 
 use super::{HostedPartition, OpenTransaction, PartitionState};
 
@@ -23,6 +23,15 @@ pub struct InDoubtTransaction {
     /// The epoch of its last batch.
     pub leader_epoch: LeaderEpoch,
     loss_epoch: LeaderEpoch,
+}
+
+/// Where a marker is about to be written.
+#[derive(Clone, Copy, Debug)]
+pub struct MarkerPosition {
+    pub leader_epoch: LeaderEpoch,
+    pub offset: Offset,
+    /// The start of the transaction that it ends.
+    pub first_offset: Option<Offset>,
 }
 
 impl InDoubt {
@@ -50,12 +59,31 @@ impl PartitionState {
     }
 
     /// Returns whether the batches and markers of a producer must be retried later.
-    pub fn awaits_outcome(&mut self, id: ProducerId) -> bool {
+    pub(super) fn awaits_outcome(&mut self, id: ProducerId) -> bool {
         self.transaction_in_doubt(id).is_some() && !self.in_doubt.released.contains(&id)
     }
 }
 
 impl HostedPartition {
+    /// Returns `None` if this replica does not lead, or if the producer must wait.
+    pub fn marker_position(&self, id: ProducerId) -> Option<MarkerPosition> {
+        let mut state = self.lock();
+        if state.is_retired
+            || state.replica.leader().is_none()
+            || state.awaits_remote_records()
+            || state.awaits_outcome(id)
+        {
+            return None;
+        }
+        // The append handles a read error.
+        let producer = state.log.producers().ok().and_then(|all| all.get(id));
+        Some(MarkerPosition {
+            leader_epoch: state.replica.leader_epoch(),
+            offset: state.log.log_end_offset(),
+            first_offset: producer.and_then(|it| it.transaction_first_offset),
+        })
+    }
+
     /// Returns those of [`Self::open_transactions_if_leader`] that are in doubt.
     pub fn transactions_in_doubt(&self) -> Vec<InDoubtTransaction> {
         let open = self.open_transactions_if_leader().into_iter();

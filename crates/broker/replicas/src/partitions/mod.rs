@@ -37,7 +37,7 @@ pub(crate) use follow::{
     FetchGenerations, FetchOutcome, FetchPosition, FetchedData, NextFetch, RejectedFetch,
 };
 pub use hosted::{HostedPartition, PartitionSettings, PartitionState};
-pub use in_doubt::InDoubtTransaction;
+pub use in_doubt::{InDoubtTransaction, MarkerPosition};
 pub(crate) use proposals::Proposals;
 pub use read::{ConsumerOptions, ReadFailure, ReadOutcome, ReadRequest, Reader};
 pub(crate) use removal::RemovedLogs;

@@ -15,8 +15,8 @@ use types::{BrokerEpoch, BrokerId, DirectoryId, LeaderEpoch, Offset, TopicId, To
 
 use super::HostedPartition;
 use crate::PartitionKey;
-use crate::locked;
 use crate::runtime::sync::Mutex;
+use crate::{Replicas, locked};
 
 /// Why a log stands in for another.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -285,5 +285,23 @@ impl Substitutes {
             state.moves.clear();
         }
         state.has_changed |= state.len() < count;
+    }
+}
+
+impl Replicas {
+    /// Returns whether a log that ends at `end` is the only one, and an unwritten substitute for
+    /// one in a missing directory.
+    pub fn awaits_original(&self, hosted: &HostedPartition, end: Offset) -> bool {
+        let key = (hosted.topic_id, hosted.name.partition);
+        self.substitutes
+            .all(key)
+            .last()
+            .is_some_and(|it| it.original.is_some() && it.end_offset == end)
+            && self
+                .shared
+                .image
+                .load()
+                .partition(key.0, key.1)
+                .is_some_and(|it| it.replicas.len() == 1)
     }
 }

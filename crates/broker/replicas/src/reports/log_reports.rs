@@ -95,6 +95,11 @@ impl LogReports {
         locked(&self.state).reports.remove(&key);
     }
 
+    /// Makes the broker send a heartbeat now, for another kind of report.
+    pub(crate) fn request_heartbeat(&self) {
+        locked(&self.state).has_new_reports = true;
+    }
+
     /// Returns whether a report has not been sent yet.
     pub fn has_new_reports(&self) -> bool {
         locked(&self.state).has_new_reports
@@ -121,7 +126,7 @@ impl State {
 
 /// Returns the epoch of the last record and the log end offset. Both are `NONE` for an incomplete
 /// copy.
-fn read_log_end(log: &mut PartitionLog) -> Result<(LeaderEpoch, Offset), LogError> {
+pub(crate) fn read_log_end(log: &mut PartitionLog) -> Result<(LeaderEpoch, Offset), LogError> {
     if log.is_incomplete() {
         return Ok((LeaderEpoch::NONE, Offset::NONE));
     }

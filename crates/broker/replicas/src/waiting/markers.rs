@@ -1,7 +1,10 @@
 //! The state of a WriteTxnMarkers request while its markers are being committed.
 
 use protocol::ErrorCode;
-use protocol::messages::write_txn_markers::{WriteTxnMarkersRequest, WriteTxnMarkersResponse};
+use protocol::messages::write_txn_markers::{
+    WritableTxnMarkerPartitionResult, WritableTxnMarkerResult, WritableTxnMarkerTopicResult,
+    WriteTxnMarkersRequest, WriteTxnMarkersResponse,
+};
 
 use super::pending::{PartitionResults, PendingRequest, Slot};
 
@@ -12,7 +15,7 @@ pub type PendingMarkers = PendingRequest<MarkerResults>;
 #[derive(Debug)]
 pub struct MarkerResults {
     request: WriteTxnMarkersRequest,
-    outcomes: Vec<ErrorCode>,
+    outcomes: Vec<WritableTxnMarkerPartitionResult>,
 }
 
 impl MarkerResults {
@@ -23,7 +26,7 @@ impl MarkerResults {
         let partitions = topics.map(|topic| topic.partition_indexes.len()).sum();
         Self {
             request,
-            outcomes: vec![ErrorCode::None; partitions],
+            outcomes: vec![Default::default(); partitions],
         }
     }
 
@@ -31,19 +34,19 @@ impl MarkerResults {
     #[must_use]
     pub fn rejected(request: WriteTxnMarkersRequest, error: ErrorCode) -> Self {
         let mut results = Self::new(request);
-        results.outcomes.fill(error);
+        results
+            .outcomes
+            .iter_mut()
+            .for_each(|it| it.error_code = error.code());
         results
     }
 
     #[must_use]
     pub fn into_response(self) -> WriteTxnMarkersResponse {
-        use protocol::messages::write_txn_markers::{
-            WritableTxnMarkerPartitionResult, WritableTxnMarkerResult, WritableTxnMarkerTopicResult,
-        };
         let mut outcomes = self.outcomes.into_iter();
         let mut partition = |partition_index: i32| WritableTxnMarkerPartitionResult {
             partition_index,
-            error_code: outcomes.next().unwrap_or(ErrorCode::None).code(),
+            ..outcomes.next().unwrap_or_default()
         };
         let markers = self.request.markers.into_iter().map(|marker| {
             let topics = marker.topics.into_iter();
@@ -67,15 +70,15 @@ impl MarkerResults {
 }
 
 impl PartitionResults for MarkerResults {
-    type Entry = ErrorCode;
+    type Entry = WritableTxnMarkerPartitionResult;
 
-    fn entry_mut(&mut self, slot: Slot) -> Option<&mut ErrorCode> {
+    fn entry_mut(&mut self, slot: Slot) -> Option<&mut Self::Entry> {
         self.outcomes.get_mut(slot.partition)
     }
 
-    fn has_failed(entry: &ErrorCode) -> bool {
-        !entry.is_none()
+    fn has_failed(entry: &Self::Entry) -> bool {
+        entry.error_code != 0
     }
 
-    fn keep_failure(_: &mut ErrorCode, _: &ErrorCode) {}
+    fn keep_failure(_: &mut Self::Entry, _: &Self::Entry) {}
 }

@@ -58,6 +58,7 @@ fn transactions_whose_markers_are_acknowledged_together_all_complete() {
         id: marker.id.clone(),
         producer: marker.producer,
         outcomes: vec![(partition("t", 0), MarkerOutcome::Written)],
+        written: Vec::new(),
     };
     let results: Vec<_> = simulation.markers.iter().map(written).collect();
     simulation.run(|shard, step| shard.on_marker_results(&results, step));

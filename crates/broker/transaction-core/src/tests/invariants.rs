@@ -14,6 +14,7 @@ fn write_after_ongoing(change: impl FnOnce(&mut Option<Transaction>)) {
     let mut value = Some(simulation.transaction().clone());
     change(&mut value);
     let record = TransactionRecord {
+        markers: Vec::new(),
         id: TRANSACTIONAL_ID.into(),
         value: value.map(Arc::new),
         version: simulation.version,

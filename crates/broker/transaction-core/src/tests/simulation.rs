@@ -167,6 +167,7 @@ impl Simulation {
     pub(super) fn report_marker(&mut self, marker: &Marker, outcome: MarkerOutcome) {
         let outcomes = marker.partitions.iter().map(|it| (it.clone(), outcome));
         let result = MarkerResult {
+            written: Vec::new(),
             id: marker.id.clone(),
             producer: marker.producer,
             outcomes: outcomes.collect(),

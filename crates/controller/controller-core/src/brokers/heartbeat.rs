@@ -14,7 +14,7 @@ use crate::decision::Decision;
 use crate::partitions::leadership::{
     BrokerTransition, leads_any_partition, update_affected_partitions,
 };
-use crate::partitions::rewind::{RewindRequests, rewind_records};
+use crate::partitions::rewind::{BranchReports, RewindRequests, branch_records, rewind_records};
 use crate::policy::Cluster;
 
 /// Value of the `in_controlled_shutdown` field in `BrokerRegistrationChangeRecord`.
@@ -32,6 +32,7 @@ pub struct Heartbeat {
     /// Whether all log directories have stored `broker_epoch` and `wants_shutdown`.
     pub has_stored_run: bool,
     pub rewound_logs: RewindRequests,
+    pub branches: BranchReports,
     /// The broker's failed log directories.
     pub offline_log_dirs: Vec<DirectoryId>,
     /// Log directories that accept no new replicas, or `None` if the request version lacks the
@@ -138,6 +139,10 @@ pub fn decide_heartbeat(
             );
         }
         _ => {}
+    }
+    // A partition can change only once in a decision. The leader repeats its reports.
+    if records.is_empty() {
+        records = branch_records(cluster.image, broker.id, &heartbeat.branches);
     }
     records.extend(heartbeat_record(cluster.image, broker, heartbeat));
     if let Some(cordoned) = &heartbeat.cordoned_log_dirs

@@ -1,14 +1,16 @@
-//! Records the [`Rewind`]s that brokers request in their heartbeats.
+//! Records the [`Rewind`]s and [`LogBranch`]es that brokers report in their heartbeats.
 
 use std::collections::BTreeMap;
 
 use metadata::{Image, Record, Rewind};
-use types::{BrokerId, LeaderEpoch, Timestamp};
+use types::{BrokerId, LeaderEpoch, LogBranch, Timestamp};
 
 use super::recovery::PartitionKey;
 
 /// The partitions to rewind. Each request applies only in its leader epoch, so it can be repeated.
 pub(crate) type RewindRequests = BTreeMap<PartitionKey, LeaderEpoch>;
+
+pub(crate) type BranchReports = BTreeMap<PartitionKey, LogBranch>;
 
 pub(crate) fn rewind_records(
     image: &Image,
@@ -30,6 +32,20 @@ pub(crate) fn rewind_records(
                 it.leader_epoch = epoch.next();
             }
         })
+    });
+    records.collect()
+}
+
+pub(crate) fn branch_records(
+    image: &Image,
+    broker: BrokerId,
+    reports: &BranchReports,
+) -> Vec<Record> {
+    let records = reports.iter().filter_map(|(&key, &branch)| {
+        let partition = image.partition(key.0, key.1).filter(|it| {
+            it.leader == broker && it.awaits_branch() && it.branch_epoch() == branch.epoch
+        })?;
+        partition.replacement_record(key, |it| it.branch = branch)
     });
     records.collect()
 }

@@ -37,7 +37,7 @@ use protocol::messages::unregister_controller::{
 };
 use timeline::Trigger;
 use timeline_core::Cause;
-use types::{BrokerEpoch, BrokerId, LeaderEpoch, Offset, PartitionIndex};
+use types::{BrokerEpoch, BrokerId, LeaderEpoch, LogBranch, Offset, PartitionIndex};
 
 use super::{IncomingRequest, decode_body};
 use crate::error_map::ToErrorCode;
@@ -276,6 +276,17 @@ impl Decide for BrokerHeartbeatRequest {
                 .map(|it| {
                     let key = (it.topic_id, PartitionIndex(it.partition_index));
                     (key, LeaderEpoch(it.leader_epoch))
+                })
+                .collect(),
+            branches: self
+                .branches
+                .iter()
+                .map(|it| {
+                    let key = (it.topic_id, PartitionIndex(it.partition_index));
+                    (
+                        key,
+                        LogBranch::from_raw(it.epoch, it.parent_epoch, it.start_offset),
+                    )
                 })
                 .collect(),
             offline_log_dirs: self.offline_log_dirs.clone(),

@@ -3,7 +3,8 @@
 use std::sync::Arc;
 
 use types::{
-    BrokerId, DirectoryId, LeaderEpoch, PartitionEpoch, PartitionIndex, TopicId, TopicName,
+    BrokerId, DirectoryId, LeaderEpoch, LogBranch, PartitionEpoch, PartitionIndex, TopicId,
+    TopicName,
 };
 
 use super::brokers::MIGRATING_DIRECTORY;
@@ -46,9 +47,11 @@ pub struct PartitionRegistration {
     pub leader_epoch: LeaderEpoch,
     pub leader_recovery_state: LeaderRecoveryState,
     /// The leader epoch of the last unclean election. Kafka and releases before 0.4.0 omit it and
-    /// `last_rewind` from their snapshots.
+    /// the next two fields from their snapshots.
     pub last_unclean_epoch: Option<LeaderEpoch>,
     pub last_rewind: Rewind,
+    /// The latest branch that a leader has reported.
+    pub branch: LogBranch,
     /// Incremented on every change to the partition.
     pub partition_epoch: PartitionEpoch,
 }

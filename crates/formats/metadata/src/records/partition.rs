@@ -37,6 +37,12 @@ pub struct PartitionRecord {
     pub rewind_epoch: i32,
     /// `RewindTimestamp`, int64, versions 0+, tag 18521.
     pub rewind_timestamp: i64,
+    /// `BranchEpoch`, int32, versions 0+, tag 18522.
+    pub branch_epoch: i32,
+    /// `BranchParentEpoch`, int32, versions 0+, tag 18523.
+    pub branch_parent_epoch: i32,
+    /// `BranchStartOffset`, int64, versions 0+, tag 18524.
+    pub branch_start_offset: i64,
 }
 
 impl Default for PartitionRecord {
@@ -58,6 +64,9 @@ impl Default for PartitionRecord {
             last_unclean_epoch: -1,
             rewind_epoch: 0,
             rewind_timestamp: 0,
+            branch_epoch: 0,
+            branch_parent_epoch: 0,
+            branch_start_offset: 0,
         }
     }
 }
@@ -97,6 +106,13 @@ impl Struct for PartitionRecord {
                 }
                 18520 => value.rewind_epoch = reader.i32("PartitionRecord.RewindEpoch")?,
                 18521 => value.rewind_timestamp = reader.i64("PartitionRecord.RewindTimestamp")?,
+                18522 => value.branch_epoch = reader.i32("PartitionRecord.BranchEpoch")?,
+                18523 => {
+                    value.branch_parent_epoch = reader.i32("PartitionRecord.BranchParentEpoch")?
+                }
+                18524 => {
+                    value.branch_start_offset = reader.i64("PartitionRecord.BranchStartOffset")?
+                }
                 _ => tags.skip(reader)?,
             }
         }
@@ -169,6 +185,21 @@ impl Struct for PartitionRecord {
         if self.rewind_timestamp != 0 {
             let start = writer.begin_tag(&count, 18521);
             writer.i64(self.rewind_timestamp);
+            writer.end_tag(start);
+        }
+        if self.branch_epoch != 0 {
+            let start = writer.begin_tag(&count, 18522);
+            writer.i32(self.branch_epoch);
+            writer.end_tag(start);
+        }
+        if self.branch_parent_epoch != 0 {
+            let start = writer.begin_tag(&count, 18523);
+            writer.i32(self.branch_parent_epoch);
+            writer.end_tag(start);
+        }
+        if self.branch_start_offset != 0 {
+            let start = writer.begin_tag(&count, 18524);
+            writer.i64(self.branch_start_offset);
             writer.end_tag(start);
         }
 

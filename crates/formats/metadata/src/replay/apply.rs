@@ -5,8 +5,8 @@ use std::sync::Arc;
 
 use codec::Text;
 use types::{
-    BrokerEpoch, BrokerId, DirectoryId, LeaderEpoch, Offset, PartitionEpoch, PartitionIndex,
-    ProducerId, Timestamp, TopicId, TopicName,
+    BrokerEpoch, BrokerId, DirectoryId, LeaderEpoch, LogBranch, Offset, PartitionEpoch,
+    PartitionIndex, ProducerId, Timestamp, TopicId, TopicName,
 };
 
 use super::ReplayErrorKind;
@@ -273,6 +273,11 @@ impl ImageBuilder {
                 .as_deref()
                 .map(broker_ids)
                 .unwrap_or_default(),
+            branch: LogBranch::from_raw(
+                record.branch_epoch,
+                record.branch_parent_epoch,
+                record.branch_start_offset,
+            ),
             last_rewind: Rewind {
                 epoch: LeaderEpoch(record.rewind_epoch),
                 time: Timestamp(record.rewind_timestamp),
@@ -526,6 +531,7 @@ impl PartitionRegistration {
                 .then_some(leader_epoch)
                 .or(self.last_unclean_epoch),
             last_rewind: self.last_rewind,
+            branch: self.branch,
             partition_epoch: self.partition_epoch.next(),
         })
     }

@@ -6,6 +6,7 @@
 //! returns all those records.
 
 mod disks;
+mod groups;
 mod health;
 mod mounts;
 

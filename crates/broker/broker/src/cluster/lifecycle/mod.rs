@@ -247,7 +247,7 @@ impl Lifecycle {
         };
         let has_searched_logs = self.has_searched_logs();
         let (removed_logs, is_complete) = self.replicas.removed_logs.report();
-        let rewound_logs = self.replicas.rewound_logs();
+        let (rewound_logs, branches) = (self.replicas.rewound_logs(), self.replicas.new_branches());
         let cordoned_log_dirs = self.replicas.cordoned_directories_to_report(&image);
         let unreachable = self.replicas.leader_probes.unreachable();
         let metadata_offset = self.metadata_log.applied_offset();
@@ -275,6 +275,7 @@ impl Lifecycle {
                 log_ends,
                 removed_logs,
                 rewound_logs,
+                branches,
                 may_have_other_logs: !is_complete,
                 unreachable_brokers: unreachable.iter().map(|id| id.0).collect(),
                 heartbeat_interval_ms: i32::try_from(self.heartbeat_interval.as_millis())

@@ -6,9 +6,9 @@ use bytes::Bytes;
 use codec::{DecodeError, EncodeError, Reader, Text};
 use group_core::{CommittedOffset, GroupId, GroupRecord, LogVersion, OffsetHistory};
 use protocol::Message;
-use protocol::records::group::offset_commit::{EarlierOffset, OffsetCommitKey, OffsetCommitValue};
+use protocol::records::group::offset_commit::{BranchOffset, OffsetCommitKey, OffsetCommitValue};
 use protocol::records::{decode_value, encode_key, encode_value};
-use types::{LeaderEpoch, Offset, PartitionIndex, Timestamp, TopicName};
+use types::{LeaderEpoch, LogBranch, Offset, PartitionIndex, Timestamp, TopicName};
 
 use super::EncodedRecord;
 
@@ -56,7 +56,7 @@ fn encode_offset(offset: &CommittedOffset) -> Result<Bytes, EncodeError> {
     } else {
         value.leader_epoch = offset.leader_epoch.0;
         value.topic_id = offset.topic_id;
-        write_history(&offset.history, &mut value);
+        write_history(offset, &mut value);
     }
     encode_value(
         &value,
@@ -81,33 +81,45 @@ fn committed_offset(value: OffsetCommitValue) -> CommittedOffset {
     }
 }
 
-fn write_history(history: &OffsetHistory, value: &mut OffsetCommitValue) {
-    if let Some(log) = history.log {
-        value.partition_leader_epoch = log.leader_epoch.0;
-        value.rewind_epoch = log.rewind_epoch.0;
+fn write_history(committed: &CommittedOffset, value: &mut OffsetCommitValue) {
+    let OffsetHistory {
+        log: Some(log),
+        earlier,
+    } = &committed.history
+    else {
+        return;
+    };
+    value.partition_leader_epoch = log.leader_epoch.0;
+    if log.branch != LogBranch::default() || !earlier.is_empty() {
+        let all = [(committed.offset, *log)]
+            .into_iter()
+            .chain(earlier.iter().copied());
+        value.branch_offsets = Vec::from_iter(all.map(|(offset, log)| BranchOffset {
+            offset: offset.0,
+            partition_leader_epoch: log.leader_epoch.0,
+            branch_epoch: log.branch.epoch.0,
+            parent_epoch: log.branch.parent_epoch.0,
+            start_offset: log.branch.start_offset.0,
+        }));
     }
-    let earlier = history.earlier.iter().map(|(offset, log)| EarlierOffset {
-        offset: offset.0,
-        partition_leader_epoch: log.leader_epoch.0,
-        rewind_epoch: log.rewind_epoch.0,
-    });
-    value.earlier_offsets = earlier.collect();
 }
 
 fn read_history(value: &OffsetCommitValue) -> OffsetHistory {
-    let version = |leader, rewind| LogVersion {
-        leader_epoch: LeaderEpoch(leader),
-        rewind_epoch: LeaderEpoch(rewind),
+    let version = |epoch, branch| LogVersion {
+        leader_epoch: LeaderEpoch(epoch),
+        branch,
     };
-    let earlier = value.earlier_offsets.iter().map(|it| {
+    let mut all = value.branch_offsets.iter().map(|it| {
+        let branch = LogBranch::from_raw(it.branch_epoch, it.parent_epoch, it.start_offset);
         (
             Offset(it.offset),
-            version(it.partition_leader_epoch, it.rewind_epoch),
+            version(it.partition_leader_epoch, branch),
         )
     });
+    let branch = all.next().map(|(_, it)| it.branch).unwrap_or_default();
     OffsetHistory {
         log: (value.partition_leader_epoch >= 0)
-            .then(|| version(value.partition_leader_epoch, value.rewind_epoch)),
-        earlier: earlier.collect(),
+            .then(|| version(value.partition_leader_epoch, branch)),
+        earlier: all.collect(),
     }
 }

@@ -6,7 +6,7 @@
 //! lookups at the same coordinators prove that it is hanging, and its producer has not written to
 //! the partition since the last lookup began.
 
-mod outcomes;
+pub(super) mod outcomes;
 pub(crate) mod unfiltered;
 mod verdict;
 

@@ -5,23 +5,60 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use protocol::messages::list_transactions::ListTransactionsResponse;
+use protocol::messages::list_transactions::{InDoubtQuery, ListTransactionsResponse};
 use replicas::locked;
 use replicas::partitions::{HostedPartition, InDoubtTransaction};
 use replicas::runtime::context::Context;
 use replicas::runtime::deadlines::{Task, TimerEvent};
 use replicas::runtime::sync::Mutex;
-use transaction_core::{Outcomes, Producer};
-use types::BrokerId;
+use transaction_core::{LogPosition, Producer, Transactions};
+use types::{BrokerId, LeaderEpoch, Offset, PartitionIndex, ProducerEpoch, ProducerId};
 
 use super::{CoordinatorLeaders, HangingTransactions, coordinator_leaders, unfiltered};
 use crate::coordinator::Leadership;
 
 const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 
+// The values of `ListTransactionsResponse::outcomes`.
+pub(crate) const UNKNOWN: i8 = -1;
+const ABORTED: i8 = 0;
+const COMMITTED: i8 = 1;
+
+/// Sets the outcomes of those `queries` that one coordinator partition knows.
+pub(crate) fn find_all(transactions: &Transactions, queries: &[InDoubtQuery], outcomes: &mut [i8]) {
+    for (query, outcome) in queries.iter().zip(outcomes) {
+        let producer = Producer {
+            id: ProducerId(query.producer_id),
+            epoch: ProducerEpoch(query.producer_epoch),
+        };
+        let start = LogPosition {
+            leader_epoch: LeaderEpoch(query.leader_epoch),
+            offset: Offset(query.first_offset),
+        };
+        if let Some(is_commit) = transactions.outcome(
+            producer,
+            (query.topic_id, PartitionIndex(query.partition_index)),
+            start,
+        ) {
+            *outcome = if is_commit { COMMITTED } else { ABORTED };
+        }
+    }
+}
+
+fn to_query((hosted, transaction): &(Arc<HostedPartition>, InDoubtTransaction)) -> InDoubtQuery {
+    InDoubtQuery {
+        producer_id: transaction.open.producer_id.0,
+        producer_epoch: transaction.open.producer_epoch.0,
+        topic_id: hosted.topic_id(),
+        partition_index: hosted.name.partition.0,
+        leader_epoch: transaction.leader_epoch.0,
+        first_offset: transaction.open.first_offset.0,
+    }
+}
+
 struct OutcomeLookup {
-    /// The transactions whose producers no coordinator has listed yet.
-    transactions: Vec<(Arc<HostedPartition>, InDoubtTransaction)>,
+    /// In the order of the request. An entry is `None` once it has its answer.
+    transactions: Vec<Option<(Arc<HostedPartition>, InDoubtTransaction)>>,
     /// The partitions of `__transaction_state` that have not been searched yet.
     unsearched: CoordinatorLeaders,
 }
@@ -44,12 +81,13 @@ impl HangingTransactions {
         locked(&self.state).next_outcome_lookup = at;
         let event = TimerEvent::Task(Task::TransactionOutcomes);
         self.shared.deadlines.schedule(at, event, cx.out);
-        let request =
+        let mut request =
             unfiltered::list_request(transactions.iter().map(|(_, it)| it.open.producer_id));
+        request.in_doubt = transactions.iter().map(to_query).collect();
         let unsearched = coordinator_leaders(&self.shared);
         let coordinators = BTreeSet::from_iter(unsearched.values().map(|(leader, _)| *leader));
         let lookup = Arc::new(Mutex::new(OutcomeLookup {
-            transactions,
+            transactions: transactions.into_iter().map(Some).collect(),
             unsearched,
         }));
         for coordinator in coordinators {
@@ -85,31 +123,27 @@ impl OutcomeLookup {
         if response.error_code != 0 {
             return answers;
         }
-        for listed in &response.transaction_states {
-            let outcomes = Outcomes::parse(&listed.outcomes);
-            let own = self.transactions.extract_if(.., |(_, it)| {
-                let id = it.open.producer_id;
-                listed.producer_id == id.0 || outcomes.producer_ids().any(|it| it == id)
-            });
-            answers.extend(own.map(|(hosted, it)| {
-                let producer = Producer {
-                    id: it.open.producer_id,
-                    epoch: it.open.producer_epoch,
-                };
-                let outcome = outcomes.find(producer, &hosted.name, it.leader_epoch);
-                (hosted, it, outcome)
-            }));
-        }
         self.unsearched.retain(|&partition, &mut (leader, epoch)| {
-            leader != coordinator
-                || unfiltered::has_skipped(response, Leadership { partition, epoch })
+            let coverage = unfiltered::coverage(Leadership { partition, epoch });
+            // Kafka and releases before 0.4.0 know no outcomes.
+            let is_searched =
+                response.outcomes.is_empty() || response.unknown_state_filters.contains(&coverage);
+            !(leader == coordinator && is_searched)
         });
-        if self.unsearched.is_empty() {
-            answers.extend(
-                self.transactions
-                    .drain(..)
-                    .map(|(hosted, it)| (hosted, it, None)),
-            );
+        let listed =
+            BTreeSet::from_iter(response.transaction_states.iter().map(|it| it.producer_id));
+        for (index, entry) in self.transactions.iter_mut().enumerate() {
+            let outcome = response
+                .outcomes
+                .get(index)
+                .filter(|it| **it != UNKNOWN)
+                .map(|it| *it == COMMITTED);
+            let answered = entry.take_if(|(_, it)| {
+                outcome.is_some()
+                    || listed.contains(&it.open.producer_id.0)
+                    || self.unsearched.is_empty()
+            });
+            answers.extend(answered.map(|(hosted, it)| (hosted, it, outcome)));
         }
         answers
     }

@@ -6,8 +6,8 @@
 //! `__transaction_state`, the coordinator omits nothing and confirms that in the response:
 //!
 //! - `ListTransactions` returns a [`coverage`] entry in `unknown_state_filters` for each
-//!   `__transaction_state` partition that it searched. It also returns the outcomes of recent
-//!   transactions, and matches their producer IDs.
+//!   `__transaction_state` partition that it searched. It also returns the outcomes of the
+//!   transactions that are in doubt.
 //! - `DescribeTransactions` returns [`UNFILTERED`] as the state of that id, and
 //!   [`COMMITTED_WITH_EPOCH_BUMP`] in place of `CompleteCommit` where that applies.
 //!
@@ -16,7 +16,7 @@
 use std::collections::BTreeSet;
 
 use codec::Text;
-use protocol::messages::list_transactions::{ListTransactionsRequest, ListTransactionsResponse};
+use protocol::messages::list_transactions::ListTransactionsRequest;
 use transaction_core::{State, Transaction};
 use types::ProducerId;
 
@@ -50,16 +50,6 @@ pub(crate) fn grants_unfiltered(access: Access<'_>, names: &[Text]) -> bool {
 pub(crate) fn coverage(leadership: Leadership) -> Text {
     let Leadership { partition, epoch } = leadership;
     Text::from(format!("{UNFILTERED}:{}:{}", partition.0, epoch.0))
-}
-
-/// The entry with which a coordinator confirms that its [`coverage`] entries are complete, even if
-/// there are none. Releases before 0.4.0 omit it.
-pub(crate) const COVERAGE_END: &str = "__highwater_unfiltered:end";
-
-/// Returns whether a coordinator has confirmed that it did not search a partition.
-pub(super) fn has_skipped(response: &ListTransactionsResponse, leadership: Leadership) -> bool {
-    let entries = &response.unknown_state_filters;
-    entries.iter().any(|it| *it == COVERAGE_END) && !entries.contains(&coverage(leadership))
 }
 
 /// Returns a request for the transactional IDs of `producers`.

@@ -2,13 +2,41 @@
 
 use std::collections::btree_map::Entry;
 
+use metadata::PartitionRegistration;
 use protocol::messages::broker_heartbeat::RewoundPartition;
-use types::LeaderEpoch;
+use types::{BrokerId, LeaderEpoch};
 
 use super::{Cause, HostedPartition, Substitutes};
+use crate::reports::log_reports::read_log_end;
 use crate::{Replicas, locked};
 
 impl Substitutes {
+    /// Requests a rewind if the only log of a partition has records that its last branch lacked. It
+    /// is then one that had been replaced, and has returned.
+    pub(in crate::partitions) fn check_branch(
+        &self,
+        local: BrokerId,
+        hosted: &HostedPartition,
+        partition: &PartitionRegistration,
+    ) {
+        let branch = partition.branch;
+        if partition.replicas == [local]
+            && branch.epoch > LeaderEpoch(0)
+            && branch.epoch == partition.branch_epoch()
+        {
+            let end = read_log_end(&mut hosted.lock().log);
+            if end.is_ok_and(|(epoch, end)| {
+                (LeaderEpoch(0)..branch.epoch).contains(&epoch)
+                    && (epoch > branch.parent_epoch || end > branch.start_offset)
+            }) {
+                let key = (hosted.topic_id, hosted.name.partition);
+                locked(&self.state)
+                    .rewinds
+                    .insert(key, partition.leader_epoch);
+            }
+        }
+    }
+
     /// Requests a rewind, unless this run has done so since the partition last had a leader.
     pub(super) fn request_rewind(
         &self,

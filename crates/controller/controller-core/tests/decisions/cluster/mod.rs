@@ -325,6 +325,7 @@ impl Simulation {
             wants_shutdown: false,
             has_stored_run: false,
             rewound_logs: Default::default(),
+            branches: Default::default(),
             offline_log_dirs: Vec::new(),
             cordoned_log_dirs: None,
         }

@@ -9,7 +9,7 @@ use metadata::{
     Config, LeaderRecoveryState, PartitionRegistration, Position, Record, Rewind, Topic,
 };
 use serde_json::{Map, Value, json};
-use types::{BrokerId, ControllerEpoch, LeaderEpoch, Offset, Timestamp, TopicId, Uuid};
+use types::{BrokerId, ControllerEpoch, LeaderEpoch, LogBranch, Offset, Timestamp, TopicId, Uuid};
 
 /// A znode with invalid data. The store reports it and changes nothing.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
@@ -369,6 +369,11 @@ pub(crate) fn encode_partition_extras(partition: &PartitionRegistration) -> Byte
         extras["rewind_epoch"] = partition.last_rewind.epoch.0.into();
         extras["rewind_timestamp"] = partition.last_rewind.time.0.into();
     }
+    if partition.branch != LogBranch::default() {
+        extras["branch_epoch"] = partition.branch.epoch.0.into();
+        extras["branch_parent_epoch"] = partition.branch.parent_epoch.0.into();
+        extras["branch_start_offset"] = partition.branch.start_offset.0.into();
+    }
     json_bytes(&extras)
 }
 
@@ -380,6 +385,7 @@ pub(crate) struct PartitionExtras {
     pub(crate) last_known_eligible_leaders: Vec<BrokerId>,
     pub(crate) last_unclean_epoch: Option<i32>,
     pub(crate) last_rewind: Rewind,
+    pub(crate) branch: LogBranch,
 }
 
 pub(crate) fn read_partition_extras(data: &[u8]) -> ParseResult<PartitionExtras> {
@@ -398,6 +404,14 @@ pub(crate) fn read_partition_extras(data: &[u8]) -> ParseResult<PartitionExtras>
                 time: Timestamp(integer_field(&object, "rewind_timestamp")?),
             },
             false => Rewind::default(),
+        },
+        branch: match object.contains_key("branch_epoch") {
+            true => LogBranch::from_raw(
+                integer_field(&object, "branch_epoch")?,
+                integer_field(&object, "branch_parent_epoch")?,
+                integer_field(&object, "branch_start_offset")?,
+            ),
+            false => LogBranch::default(),
         },
     })
 }

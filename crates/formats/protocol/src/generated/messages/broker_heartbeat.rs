@@ -1,7 +1,8 @@
 //! The BrokerHeartbeat API, key 63.
 
 pub use request::{
-    BrokerHeartbeatRequest, ConfiguredController, LogEnd, RemovedLogsTopic, RewoundPartition,
+    BrokerHeartbeatRequest, ConfiguredController, LogEnd, PartitionBranch, RemovedLogsTopic,
+    RewoundPartition,
 };
 pub use response::BrokerHeartbeatResponse;
 
@@ -49,6 +50,8 @@ pub mod request {
         pub controllers: Vec<ConfiguredController>,
         /// `RewoundLogs`, array of RewoundPartition, versions 0+, tag 18530.
         pub rewound_logs: Vec<RewoundPartition>,
+        /// `Branches`, array of PartitionBranch, versions 0+, tag 18531.
+        pub branches: Vec<PartitionBranch>,
     }
 
     impl Default for BrokerHeartbeatRequest {
@@ -73,6 +76,7 @@ pub mod request {
                 has_stored_run: false,
                 controllers: Default::default(),
                 rewound_logs: Default::default(),
+                branches: Default::default(),
             }
         }
     }
@@ -152,6 +156,10 @@ pub mod request {
                             25,
                             version,
                         )?
+                    }
+                    18531 => {
+                        value.branches =
+                            reader.structs("BrokerHeartbeatRequest.Branches", true, 37, version)?
                     }
                     _ => tags.skip(reader)?,
                 }
@@ -270,6 +278,16 @@ pub mod request {
                     "BrokerHeartbeatRequest.RewoundLogs",
                     true,
                     &self.rewound_logs,
+                    version,
+                )?;
+                writer.end_tag(start);
+            }
+            if !self.branches.is_empty() {
+                let start = writer.begin_tag(&count, 18531);
+                writer.structs(
+                    "BrokerHeartbeatRequest.Branches",
+                    true,
+                    &self.branches,
                     version,
                 )?;
                 writer.end_tag(start);
@@ -428,6 +446,44 @@ pub mod request {
             writer.uuid(self.topic_id);
             writer.i32(self.partition_index);
             writer.i32(self.leader_epoch);
+            writer.empty_tags();
+            Ok(())
+        }
+    }
+
+    /// The struct `PartitionBranch`, versions 0-2.
+    #[derive(Clone, Debug, PartialEq, Default)]
+    pub struct PartitionBranch {
+        /// `TopicId`, uuid, versions 0+.
+        pub topic_id: Uuid,
+        /// `PartitionIndex`, int32, versions 0+.
+        pub partition_index: i32,
+        /// `Epoch`, int32, versions 0+.
+        pub epoch: i32,
+        /// `ParentEpoch`, int32, versions 0+.
+        pub parent_epoch: i32,
+        /// `StartOffset`, int64, versions 0+.
+        pub start_offset: i64,
+    }
+
+    impl Struct for PartitionBranch {
+        fn read(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+            let mut value = Self::default();
+            value.topic_id = reader.uuid("PartitionBranch.TopicId")?;
+            value.partition_index = reader.i32("PartitionBranch.PartitionIndex")?;
+            value.epoch = reader.i32("PartitionBranch.Epoch")?;
+            value.parent_epoch = reader.i32("PartitionBranch.ParentEpoch")?;
+            value.start_offset = reader.i64("PartitionBranch.StartOffset")?;
+            reader.skip_tags("PartitionBranch")?;
+            Ok(value)
+        }
+
+        fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
+            writer.uuid(self.topic_id);
+            writer.i32(self.partition_index);
+            writer.i32(self.epoch);
+            writer.i32(self.parent_epoch);
+            writer.i64(self.start_offset);
             writer.empty_tags();
             Ok(())
         }

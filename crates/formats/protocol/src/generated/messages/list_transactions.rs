@@ -1,6 +1,6 @@
 //! The ListTransactions API, key 66.
 
-pub use request::ListTransactionsRequest;
+pub use request::{InDoubtQuery, ListTransactionsRequest};
 pub use response::{ListTransactionsResponse, TransactionState};
 
 pub mod request {
@@ -17,6 +17,8 @@ pub mod request {
         pub duration_filter: i64,
         /// `TransactionalIdPattern`, string, versions 2+, nullable 2+, default null.
         pub transactional_id_pattern: Option<Text>,
+        /// `InDoubt`, array of InDoubtQuery, versions 0+, tag 18519.
+        pub in_doubt: Vec<InDoubtQuery>,
     }
 
     impl Default for ListTransactionsRequest {
@@ -26,6 +28,7 @@ pub mod request {
                 producer_id_filters: Default::default(),
                 duration_filter: -1,
                 transactional_id_pattern: None,
+                in_doubt: Default::default(),
             }
         }
     }
@@ -43,7 +46,16 @@ pub mod request {
                 value.transactional_id_pattern =
                     reader.nullable_text("ListTransactionsRequest.TransactionalIdPattern", true)?;
             }
-            reader.skip_tags("ListTransactionsRequest")?;
+            let mut tags = reader.tags("ListTransactionsRequest")?;
+            while let Some(tag) = tags.next(reader)? {
+                match tag {
+                    18519 => {
+                        value.in_doubt =
+                            reader.structs("ListTransactionsRequest.InDoubt", true, 43, version)?
+                    }
+                    _ => tags.skip(reader)?,
+                }
+            }
             Ok(value)
         }
 
@@ -72,6 +84,59 @@ pub mod request {
             } else if self.transactional_id_pattern.is_some() {
                 return not_in_version("ListTransactionsRequest.TransactionalIdPattern", version);
             }
+            let count = writer.begin_tags();
+            if !self.in_doubt.is_empty() {
+                let start = writer.begin_tag(&count, 18519);
+                writer.structs(
+                    "ListTransactionsRequest.InDoubt",
+                    true,
+                    &self.in_doubt,
+                    version,
+                )?;
+                writer.end_tag(start);
+            }
+
+            Ok(())
+        }
+    }
+
+    /// The struct `InDoubtQuery`, versions 0-2.
+    #[derive(Clone, Debug, PartialEq, Default)]
+    pub struct InDoubtQuery {
+        /// `ProducerId`, int64, versions 0+.
+        pub producer_id: i64,
+        /// `ProducerEpoch`, int16, versions 0+.
+        pub producer_epoch: i16,
+        /// `TopicId`, uuid, versions 0+.
+        pub topic_id: Uuid,
+        /// `PartitionIndex`, int32, versions 0+.
+        pub partition_index: i32,
+        /// `LeaderEpoch`, int32, versions 0+.
+        pub leader_epoch: i32,
+        /// `FirstOffset`, int64, versions 0+.
+        pub first_offset: i64,
+    }
+
+    impl Struct for InDoubtQuery {
+        fn read(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+            let mut value = Self::default();
+            value.producer_id = reader.i64("InDoubtQuery.ProducerId")?;
+            value.producer_epoch = reader.i16("InDoubtQuery.ProducerEpoch")?;
+            value.topic_id = reader.uuid("InDoubtQuery.TopicId")?;
+            value.partition_index = reader.i32("InDoubtQuery.PartitionIndex")?;
+            value.leader_epoch = reader.i32("InDoubtQuery.LeaderEpoch")?;
+            value.first_offset = reader.i64("InDoubtQuery.FirstOffset")?;
+            reader.skip_tags("InDoubtQuery")?;
+            Ok(value)
+        }
+
+        fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
+            writer.i64(self.producer_id);
+            writer.i16(self.producer_epoch);
+            writer.uuid(self.topic_id);
+            writer.i32(self.partition_index);
+            writer.i32(self.leader_epoch);
+            writer.i64(self.first_offset);
             writer.empty_tags();
             Ok(())
         }
@@ -92,6 +157,8 @@ pub mod response {
         pub error_code: i16,
         /// `UnknownStateFilters`, array of string, versions 0+.
         pub unknown_state_filters: Vec<Text>,
+        /// `Outcomes`, array of int8, versions 0+, tag 18519.
+        pub outcomes: Vec<i8>,
         /// `TransactionStates`, array of TransactionState, versions 0+.
         pub transaction_states: Vec<TransactionState>,
     }
@@ -109,7 +176,15 @@ pub mod response {
                 11,
                 version,
             )?;
-            reader.skip_tags("ListTransactionsResponse")?;
+            let mut tags = reader.tags("ListTransactionsResponse")?;
+            while let Some(tag) = tags.next(reader)? {
+                match tag {
+                    18519 => {
+                        value.outcomes = reader.values("ListTransactionsResponse.Outcomes", true)?
+                    }
+                    _ => tags.skip(reader)?,
+                }
+            }
             Ok(value)
         }
 
@@ -127,7 +202,13 @@ pub mod response {
                 &self.transaction_states,
                 version,
             )?;
-            writer.empty_tags();
+            let count = writer.begin_tags();
+            if !self.outcomes.is_empty() {
+                let start = writer.begin_tag(&count, 18519);
+                writer.values("ListTransactionsResponse.Outcomes", true, &self.outcomes)?;
+                writer.end_tag(start);
+            }
+
             Ok(())
         }
     }
@@ -139,8 +220,6 @@ pub mod response {
         pub transactional_id: Text,
         /// `ProducerId`, int64, versions 0+.
         pub producer_id: i64,
-        /// `Outcomes`, bytes, versions 0+, tag 18519.
-        pub outcomes: Bytes,
         /// `TransactionState`, string, versions 0+.
         pub transaction_state: Text,
     }
@@ -151,13 +230,7 @@ pub mod response {
             value.transactional_id = reader.text("TransactionState.TransactionalId", true)?;
             value.producer_id = reader.i64("TransactionState.ProducerId")?;
             value.transaction_state = reader.text("TransactionState.TransactionState", true)?;
-            let mut tags = reader.tags("TransactionState")?;
-            while let Some(tag) = tags.next(reader)? {
-                match tag {
-                    18519 => value.outcomes = reader.bytes("TransactionState.Outcomes", true)?,
-                    _ => tags.skip(reader)?,
-                }
-            }
+            reader.skip_tags("TransactionState")?;
             Ok(value)
         }
 
@@ -173,13 +246,7 @@ pub mod response {
                 true,
                 &self.transaction_state,
             )?;
-            let count = writer.begin_tags();
-            if !self.outcomes.is_empty() {
-                let start = writer.begin_tag(&count, 18519);
-                writer.bytes("TransactionState.Outcomes", true, &self.outcomes)?;
-                writer.end_tag(start);
-            }
-
+            writer.empty_tags();
             Ok(())
         }
     }

@@ -214,6 +214,14 @@ pub mod response {
     pub struct WritableTxnMarkerPartitionResult {
         /// `PartitionIndex`, int32, versions 0+.
         pub partition_index: i32,
+        /// `TopicId`, uuid, versions 1+, tag 18519.
+        pub topic_id: Uuid,
+        /// `LeaderEpoch`, int32, versions 1+, tag 18520.
+        pub leader_epoch: i32,
+        /// `Offset`, int64, versions 1+, tag 18521.
+        pub offset: i64,
+        /// `FirstOffset`, int64, versions 1+, tag 18522.
+        pub first_offset: i64,
         /// `ErrorCode`, int16, versions 0+.
         pub error_code: i16,
     }
@@ -224,14 +232,54 @@ pub mod response {
             value.partition_index =
                 reader.i32("WritableTxnMarkerPartitionResult.PartitionIndex")?;
             value.error_code = reader.i16("WritableTxnMarkerPartitionResult.ErrorCode")?;
-            reader.skip_tags("WritableTxnMarkerPartitionResult")?;
+            let mut tags = reader.tags("WritableTxnMarkerPartitionResult")?;
+            while let Some(tag) = tags.next(reader)? {
+                match tag {
+                    18519 => {
+                        value.topic_id = reader.uuid("WritableTxnMarkerPartitionResult.TopicId")?
+                    }
+                    18520 => {
+                        value.leader_epoch =
+                            reader.i32("WritableTxnMarkerPartitionResult.LeaderEpoch")?
+                    }
+                    18521 => {
+                        value.offset = reader.i64("WritableTxnMarkerPartitionResult.Offset")?
+                    }
+                    18522 => {
+                        value.first_offset =
+                            reader.i64("WritableTxnMarkerPartitionResult.FirstOffset")?
+                    }
+                    _ => tags.skip(reader)?,
+                }
+            }
             Ok(value)
         }
 
         fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
             writer.i32(self.partition_index);
             writer.i16(self.error_code);
-            writer.empty_tags();
+            let count = writer.begin_tags();
+            if !self.topic_id.is_zero() {
+                let start = writer.begin_tag(&count, 18519);
+                writer.uuid(self.topic_id);
+                writer.end_tag(start);
+            }
+            if self.leader_epoch != 0 {
+                let start = writer.begin_tag(&count, 18520);
+                writer.i32(self.leader_epoch);
+                writer.end_tag(start);
+            }
+            if self.offset != 0 {
+                let start = writer.begin_tag(&count, 18521);
+                writer.i64(self.offset);
+                writer.end_tag(start);
+            }
+            if self.first_offset != 0 {
+                let start = writer.begin_tag(&count, 18522);
+                writer.i64(self.first_offset);
+                writer.end_tag(start);
+            }
+
             Ok(())
         }
     }

@@ -1,7 +1,7 @@
 //! Record type 1 of __consumer_offsets.
 
 pub use key::OffsetCommitKey;
-pub use value::{EarlierOffset, OffsetCommitValue};
+pub use value::{BranchOffset, OffsetCommitValue};
 
 pub mod key {
     use codec::prelude::*;
@@ -57,10 +57,8 @@ pub mod value {
         pub topic_id: Uuid,
         /// `partitionLeaderEpoch`, int32, versions 4+, tag 18519, default -1, ignorable.
         pub partition_leader_epoch: i32,
-        /// `rewindEpoch`, int32, versions 4+, tag 18520, ignorable.
-        pub rewind_epoch: i32,
-        /// `earlierOffsets`, array of EarlierOffset, versions 4+, tag 18521, ignorable.
-        pub earlier_offsets: Vec<EarlierOffset>,
+        /// `branchOffsets`, array of BranchOffset, versions 4+, tag 18520, ignorable.
+        pub branch_offsets: Vec<BranchOffset>,
     }
 
     impl Default for OffsetCommitValue {
@@ -73,8 +71,7 @@ pub mod value {
                 expire_timestamp: -1,
                 topic_id: Default::default(),
                 partition_leader_epoch: -1,
-                rewind_epoch: 0,
-                earlier_offsets: Default::default(),
+                branch_offsets: Default::default(),
             }
         }
     }
@@ -102,13 +99,10 @@ pub mod value {
                                 reader.i32("OffsetCommitValue.partitionLeaderEpoch")?
                         }
                         18520 => {
-                            value.rewind_epoch = reader.i32("OffsetCommitValue.rewindEpoch")?
-                        }
-                        18521 => {
-                            value.earlier_offsets = reader.structs(
-                                "OffsetCommitValue.earlierOffsets",
+                            value.branch_offsets = reader.structs(
+                                "OffsetCommitValue.branchOffsets",
                                 true,
-                                17,
+                                29,
                                 version,
                             )?
                         }
@@ -142,17 +136,12 @@ pub mod value {
                     writer.i32(self.partition_leader_epoch);
                     writer.end_tag(start);
                 }
-                if self.rewind_epoch != 0 {
+                if !self.branch_offsets.is_empty() {
                     let start = writer.begin_tag(&count, 18520);
-                    writer.i32(self.rewind_epoch);
-                    writer.end_tag(start);
-                }
-                if !self.earlier_offsets.is_empty() {
-                    let start = writer.begin_tag(&count, 18521);
                     writer.structs(
-                        "OffsetCommitValue.earlierOffsets",
+                        "OffsetCommitValue.branchOffsets",
                         true,
-                        &self.earlier_offsets,
+                        &self.branch_offsets,
                         version,
                     )?;
                     writer.end_tag(start);
@@ -162,31 +151,39 @@ pub mod value {
         }
     }
 
-    /// The struct `EarlierOffset`, versions 4.
+    /// The struct `BranchOffset`, versions 4.
     #[derive(Clone, Debug, PartialEq, Default)]
-    pub struct EarlierOffset {
+    pub struct BranchOffset {
         /// `offset`, int64, versions 4+.
         pub offset: i64,
         /// `partitionLeaderEpoch`, int32, versions 4+.
         pub partition_leader_epoch: i32,
-        /// `rewindEpoch`, int32, versions 4+.
-        pub rewind_epoch: i32,
+        /// `branchEpoch`, int32, versions 4+.
+        pub branch_epoch: i32,
+        /// `parentEpoch`, int32, versions 4+.
+        pub parent_epoch: i32,
+        /// `startOffset`, int64, versions 4+.
+        pub start_offset: i64,
     }
 
-    impl Struct for EarlierOffset {
+    impl Struct for BranchOffset {
         fn read(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
             let mut value = Self::default();
-            value.offset = reader.i64("EarlierOffset.offset")?;
-            value.partition_leader_epoch = reader.i32("EarlierOffset.partitionLeaderEpoch")?;
-            value.rewind_epoch = reader.i32("EarlierOffset.rewindEpoch")?;
-            reader.skip_tags("EarlierOffset")?;
+            value.offset = reader.i64("BranchOffset.offset")?;
+            value.partition_leader_epoch = reader.i32("BranchOffset.partitionLeaderEpoch")?;
+            value.branch_epoch = reader.i32("BranchOffset.branchEpoch")?;
+            value.parent_epoch = reader.i32("BranchOffset.parentEpoch")?;
+            value.start_offset = reader.i64("BranchOffset.startOffset")?;
+            reader.skip_tags("BranchOffset")?;
             Ok(value)
         }
 
         fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
             writer.i64(self.offset);
             writer.i32(self.partition_leader_epoch);
-            writer.i32(self.rewind_epoch);
+            writer.i32(self.branch_epoch);
+            writer.i32(self.parent_epoch);
+            writer.i64(self.start_offset);
             writer.empty_tags();
             Ok(())
         }

@@ -1,7 +1,7 @@
 //! Record type 0 of __transaction_state.
 
 pub use key::TransactionLogKey;
-pub use value::{PartitionsSchema, TransactionLogValue};
+pub use value::{PartitionsSchema, StoredMarker, TransactionLogValue};
 
 pub mod key {
     use codec::prelude::*;
@@ -59,8 +59,8 @@ pub mod value {
         pub transaction_last_update_timestamp_ms: i64,
         /// `TransactionStartTimestampMs`, int64, versions 0+.
         pub transaction_start_timestamp_ms: i64,
-        /// `Outcomes`, bytes, versions 1+, tag 18519.
-        pub outcomes: Bytes,
+        /// `Markers`, array of StoredMarker, versions 1+, tag 18519.
+        pub markers: Vec<StoredMarker>,
         /// `ClientTransactionVersion`, int16, versions 1+, tag 2, default 0.
         pub client_transaction_version: i16,
     }
@@ -78,7 +78,7 @@ pub mod value {
                 transaction_partitions: Some(Default::default()),
                 transaction_last_update_timestamp_ms: 0,
                 transaction_start_timestamp_ms: 0,
-                outcomes: Default::default(),
+                markers: Default::default(),
                 client_transaction_version: 0,
             }
         }
@@ -120,7 +120,8 @@ pub mod value {
                                 reader.i16("TransactionLogValue.NextProducerEpoch")?
                         }
                         18519 => {
-                            value.outcomes = reader.bytes("TransactionLogValue.Outcomes", true)?
+                            value.markers =
+                                reader.structs("TransactionLogValue.Markers", true, 41, version)?
                         }
                         2 => {
                             value.client_transaction_version =
@@ -156,8 +157,8 @@ pub mod value {
             )?;
             writer.i64(self.transaction_last_update_timestamp_ms);
             writer.i64(self.transaction_start_timestamp_ms);
-            if !(version >= 1) && !self.outcomes.is_empty() {
-                return not_in_version("TransactionLogValue.Outcomes", version);
+            if !(version >= 1) && !self.markers.is_empty() {
+                return not_in_version("TransactionLogValue.Markers", version);
             }
             if !(version >= 1) && self.client_transaction_version != 0 {
                 return not_in_version("TransactionLogValue.ClientTransactionVersion", version);
@@ -184,9 +185,9 @@ pub mod value {
                     writer.i16(self.next_producer_epoch);
                     writer.end_tag(start);
                 }
-                if !self.outcomes.is_empty() {
+                if !self.markers.is_empty() {
                     let start = writer.begin_tag(&count, 18519);
-                    writer.bytes("TransactionLogValue.Outcomes", true, &self.outcomes)?;
+                    writer.structs("TransactionLogValue.Markers", true, &self.markers, version)?;
                     writer.end_tag(start);
                 }
             }
@@ -222,6 +223,44 @@ pub mod value {
                 &self.partition_ids,
             )?;
             writer.empty_tags_if(flexible);
+            Ok(())
+        }
+    }
+
+    /// The struct `StoredMarker`, versions 1.
+    #[derive(Clone, Debug, PartialEq, Default)]
+    pub struct StoredMarker {
+        /// `TopicId`, uuid, versions 1+.
+        pub topic_id: Uuid,
+        /// `PartitionIndex`, int32, versions 1+.
+        pub partition_index: i32,
+        /// `LeaderEpoch`, int32, versions 1+.
+        pub leader_epoch: i32,
+        /// `Offset`, int64, versions 1+.
+        pub offset: i64,
+        /// `FirstOffset`, int64, versions 1+.
+        pub first_offset: i64,
+    }
+
+    impl Struct for StoredMarker {
+        fn read(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+            let mut value = Self::default();
+            value.topic_id = reader.uuid("StoredMarker.TopicId")?;
+            value.partition_index = reader.i32("StoredMarker.PartitionIndex")?;
+            value.leader_epoch = reader.i32("StoredMarker.LeaderEpoch")?;
+            value.offset = reader.i64("StoredMarker.Offset")?;
+            value.first_offset = reader.i64("StoredMarker.FirstOffset")?;
+            reader.skip_tags("StoredMarker")?;
+            Ok(value)
+        }
+
+        fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
+            writer.uuid(self.topic_id);
+            writer.i32(self.partition_index);
+            writer.i32(self.leader_epoch);
+            writer.i64(self.offset);
+            writer.i64(self.first_offset);
+            writer.empty_tags();
             Ok(())
         }
     }

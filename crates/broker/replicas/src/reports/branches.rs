@@ -1,0 +1,74 @@
+//! Reports where a leader's log continues after a possible loss. Heartbeats carry the reports until
+//! the metadata has them.
+
+use std::collections::BTreeSet;
+
+use metadata::{LeaderRecoveryState, PartitionRegistration};
+use protocol::messages::broker_heartbeat::PartitionBranch;
+use types::{BrokerId, LeaderEpoch};
+
+use crate::runtime::sync::Mutex;
+use crate::{PartitionKey, Replicas, locked};
+
+const REPORTS_PER_HEARTBEAT: usize = 2_000;
+
+/// The partitions that this broker must report. A leaf lock.
+#[derive(Debug, Default)]
+pub(crate) struct BranchReports {
+    due: Mutex<BTreeSet<PartitionKey>>,
+}
+
+impl BranchReports {
+    /// Returns whether the partition has become due.
+    pub(crate) fn update(
+        &self,
+        local: BrokerId,
+        key: PartitionKey,
+        partition: &PartitionRegistration,
+    ) -> bool {
+        // An earlier report would invalidate the request that ends the recovery.
+        let is_recovered = partition.leader_recovery_state == LeaderRecoveryState::Recovered;
+        if partition.leader == local && is_recovered && partition.awaits_branch() {
+            return locked(&self.due).insert(key);
+        }
+        self.remove(key);
+        false
+    }
+
+    pub(crate) fn remove(&self, key: PartitionKey) {
+        locked(&self.due).remove(&key);
+    }
+}
+
+impl Replicas {
+    /// Returns the reports for the next heartbeat.
+    pub fn new_branches(&self) -> Vec<PartitionBranch> {
+        let (due, image) = (
+            locked(&self.branch_reports.due).clone(),
+            self.shared.image.load(),
+        );
+        let reports = due.into_iter().filter_map(|(topic_id, index)| {
+            let epoch = image.partition(topic_id, index)?.branch_epoch();
+            let hosted = self.partitions.get(topic_id, index)?;
+            let mut state = hosted.lock_unless_stalled().filter(|it| {
+                it.replica.leader().is_some()
+                    && it.replica.leader_epoch() >= epoch
+                    && !it.needs_remote_recovery
+            })?;
+            let log_end = state.log.log_end_offset();
+            let parent = state
+                .log
+                .epochs()
+                .ok()?
+                .end_offset_for(LeaderEpoch(epoch.0 - 1), log_end)?;
+            Some(PartitionBranch {
+                topic_id,
+                partition_index: index.0,
+                epoch: epoch.0,
+                parent_epoch: parent.epoch.0,
+                start_offset: parent.end_offset.0,
+            })
+        });
+        reports.take(REPORTS_PER_HEARTBEAT).collect()
+    }
+}
