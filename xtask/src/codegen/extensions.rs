@@ -136,6 +136,7 @@ const PARTITION_FIELDS: &str = "  LastUncleanEpoch int32 0+ tag=18519@0+ default
   BranchEpoch int32 0+ tag=18522@0+
   BranchParentEpoch int32 0+ tag=18523@0+
   BranchStartOffset int64 0+ tag=18524@0+
+  ParentBranchEpoch int32 0+ tag=18525@0+
 ";
 
 const OFFSET_FIELDS: &str = "  partitionLeaderEpoch int32 4+ tag=18519@4+ default=-1 ignorable
@@ -145,6 +146,7 @@ const OFFSET_FIELDS: &str = "  partitionLeaderEpoch int32 4+ tag=18519@4+ defaul
     branchEpoch int32 4+
     parentEpoch int32 4+
     startOffset int64 4+
+    parentBranchEpoch int32 4+
 ";
 
 const STORED_MARKERS: &str = "  Markers []StoredMarker 1+ tag=18519@1+
@@ -194,6 +196,11 @@ fn add_loss_fields(schemas: &mut Files) -> Result<(), String> {
             "metadata/schemas/records",
             PARTITION_FIELDS,
             "\nmetadata ConfigRecord ",
+        ),
+        (
+            "protocol/schemas/messages/offset_for_leader_epoch",
+            "      LogStartOffset int64 4+ tag=18519@4+ ignorable\n",
+            "      EndOffset int64 0+ ",
         ),
         (
             "protocol/schemas/records/group",

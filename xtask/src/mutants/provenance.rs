@@ -363,20 +363,6 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
     ),
     (
         &[Mutant {
-            name: "an offline partition blocks the offsets of a restored group",
-            edits: &[edit(
-                "broker/broker/src/groups/offset_limits.rs",
-                "let mut must_wait = false",
-                "let mut must_wait = MUTATED",
-            )],
-        }],
-        Finder::Test {
-            target: "clusters",
-            name: "offset_of_offline_partition",
-        },
-    ),
-    (
-        &[Mutant {
             name: "a second declared restore is ignored",
             edits: &[edit(
                 "formats/metadata/src/history.rs",

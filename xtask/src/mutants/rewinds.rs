@@ -23,8 +23,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "rewinds: a group keeps its offset in the wrong log",
             edits: &[edit(
                 "broker/group-core/src/offsets/history.rs",
-                "epoch >= branch.epoch",
-                "epoch >= branch.epoch || MUTATED",
+                ".divergence(found.epoch, found.end)",
+                ".divergence(found.epoch, found.end).filter(|_| !MUTATED)",
             )],
         }],
         Finder::Test {
@@ -134,9 +134,9 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         &[Mutant {
             name: "rewinds: a branch without records is another log",
             edits: &[edit(
-                "broker/group-core/src/offsets/history.rs",
-                "end <= branch.start_offset",
-                "end <= branch.start_offset && !MUTATED",
+                "base/types/src/branch.rs",
+                "end <= self.start_offset",
+                "end <= self.start_offset && !MUTATED",
             )],
         }],
         Finder::Test {
@@ -184,6 +184,118 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         Finder::Test {
             target: "clusters",
             name: "epoch_while_partition_is_offline",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "rewinds: an older backup is another branch",
+            edits: &[edit(
+                "controller/controller-core/src/partitions/rewind.rs",
+                "parent >= previous.epoch",
+                "parent >= previous.epoch && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "before_power_failures",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "rewinds: an emptied log is the same branch",
+            edits: &[edit(
+                "broker/group-core/src/offsets/history.rs",
+                "found.end > found.log_start",
+                "found.end > found.log_start || MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "below_start_of_original",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "rewinds: a large commit exceeds the batch size",
+            edits: &[edit(
+                "broker/group-core/src/offsets/history.rs",
+                "/ offset_count",
+                "/ if MUTATED { 1 } else { offset_count }",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "commit_of_many",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "rewinds: a running consumer stays in another branch",
+            edits: &[edit(
+                "broker/replicas/src/partitions/former_branch.rs",
+                "partition.awaits_branch()",
+                "partition.awaits_branch() && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "running_consumer_goes_back",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "rewinds: a request does not wait for its limit",
+            edits: &[edit(
+                "broker/broker/src/groups/offset_limits.rs",
+                "now < deadline",
+                "now < deadline && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "first_request_after_loss",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "rewinds: the last marker decides",
+            edits: &[edit(
+                "broker/transaction-core/src/outcomes.rs",
+                "it.last > start",
+                "it.last > start && (!MUTATED || it.last == runs[runs.len() - 1].last)",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "keep_their_outcomes",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "rewinds: lag counts from the stored offset",
+            edits: &[edit(
+                "broker/broker/src/groups/offset_limits.rs",
+                "progress.offset = offset;",
+                "if !MUTATED { progress.offset = offset; }",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "lag_counts_from",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "rewinds: a skipped marker fences no batch",
+            edits: &[edit(
+                "broker/broker/src/transactions/write_txn_markers.rs",
+                "hosted.skip_marker(marker);",
+                "if !MUTATED { hosted.skip_marker(marker); }",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "that_is_being_verified",
         },
     ),
 ];

@@ -202,6 +202,7 @@ impl Broker {
             move |config| transactions::storage::new(config, Box::new(Arc::clone(&ids).source()))
         });
         let discovery = Arc::new(Discovery::new(&shared, &replicas, &calls));
+        let limits = OffsetLimits::new(&shared, &calls);
         let shares = Shares::new((&shared, &replicas), &quotas, &discovery, &groups, &calls);
         Ok(Self {
             share_coordinator: coordinators.register(share::state::new),
@@ -220,10 +221,10 @@ impl Broker {
             hanging_transactions: HangingTransactions::new(&shared, &replicas, &groups, &calls),
             leader_lag: Arc::default(),
             timeline_sync: TimelineSync::new(&shared, &replicas, &calls),
-            lag_exporter: LagExporter::new(&shared, &replicas, &groups, &shares, &calls),
+            lag_exporter: LagExporter::new(&shared, &replicas, &groups, &limits, &shares, &calls),
             shares,
             group_jobs: GroupJobs::new(&shared, &groups),
-            offset_limits: OffsetLimits::new(&shared, &calls),
+            offset_limits: limits,
             group_coordinator: groups,
             txn_coordinator: transactions,
             coordinators,
@@ -323,9 +324,12 @@ impl Broker {
             Waiter::Markers(pending, slot) => {
                 write_txn_markers::complete_marker(&pending, slot, partition, outcome, cx.out);
             }
-            Waiter::Coordinator => self
-                .coordinators
-                .on_append_settled(cx, partition, outcome, end_offset),
+            Waiter::Coordinator => {
+                self.coordinators
+                    .on_append_settled(cx, partition, outcome, end_offset);
+                // An OffsetFetch may have waited for this write.
+                self.offset_limits.send_lookups(cx);
+            }
             Waiter::Nobody => {}
         }
     }
@@ -399,6 +403,7 @@ impl Broker {
             TimerEvent::Task(Task::TransactionOutcomes) => {
                 self.hanging_transactions.look_up_outcomes(cx)
             }
+            TimerEvent::Task(Task::OffsetFetches) => self.offset_limits.on_retry_timer(cx),
             TimerEvent::Task(Task::Coordinators) => {
                 self.coordinators.tick(cx);
                 self.producer_ids.refill(cx);

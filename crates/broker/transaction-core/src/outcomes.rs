@@ -12,6 +12,8 @@ use crate::{Producer, State, Transaction};
 
 /// The number of runs that are kept for each producer and partition.
 const RUNS_MAX: usize = 16;
+/// The number of producers and their partitions above which the least recent ones are forgotten.
+const ENTRIES_MAX: usize = 8192;
 
 type PartitionKey = (TopicId, PartitionIndex);
 
@@ -35,17 +37,24 @@ pub struct WrittenMarker {
 #[derive(Debug)]
 struct Run {
     is_commit: bool,
-    /// The first marker's producer epoch, which may be one above that of its transaction.
-    first_epoch: ProducerEpoch,
-    first_offset: Offset,
+    /// Where the first of their transactions began.
+    first: LogPosition,
     last: LogPosition,
+}
+
+#[derive(Debug, Default)]
+struct ProducerMarkers {
+    /// The producer epoch from which on all markers are known.
+    complete_from: Option<ProducerEpoch>,
     updated_at: Timestamp,
+    /// Oldest first, and without gaps.
+    runs: BTreeMap<PartitionKey, Vec<Run>>,
 }
 
 #[derive(Debug, Default)]
 pub(crate) struct Outcomes {
-    /// Oldest first, and without gaps.
-    runs: BTreeMap<ProducerId, BTreeMap<PartitionKey, Vec<Run>>>,
+    producers: BTreeMap<ProducerId, ProducerMarkers>,
+    partition_count: usize,
 }
 
 impl Outcomes {
@@ -55,13 +64,13 @@ impl Outcomes {
         partition: PartitionKey,
         start: LogPosition,
     ) -> Option<bool> {
-        let runs = self.runs.get(&producer.id)?.get(&partition)?;
-        let (index, run) = runs.iter().enumerate().find(|(_, it)| it.last > start)?;
-        // The markers before the oldest run are unknown.
-        let is_covered = index > 0
-            || run.first_offset <= start.offset
-                && run.first_epoch.0 <= producer.epoch.0.saturating_add(1);
-        is_covered.then_some(run.is_commit)
+        let markers = self.producers.get(&producer.id)?;
+        let runs = markers.runs.get(&partition)?;
+        let run = runs.iter().find(|it| it.last > start)?;
+        // Otherwise an unknown marker may have aborted the transaction.
+        let is_first_marker =
+            runs[0].first <= start || markers.complete_from.is_some_and(|it| it <= producer.epoch);
+        Some(run.is_commit && is_first_marker)
     }
 
     /// Adds a marker of a prepared or completed transaction, unless it is known.
@@ -74,53 +83,133 @@ impl Outcomes {
             true => transaction.previous_producer_id,
             false => transaction.producer.id,
         };
-        let runs = self
-            .runs
-            .entry(producer_id)
-            .or_default()
-            .entry(marker.partition)
-            .or_default();
-        let (last, updated_at) = (marker.position, transaction.updated_at);
+        let markers = self.producers.entry(producer_id).or_default();
+        markers.updated_at = transaction.updated_at;
+        let runs = markers.runs.entry(marker.partition).or_default();
+        self.partition_count += usize::from(runs.is_empty());
+        let last = marker.position;
         match runs.last_mut() {
             Some(run) if run.last >= last => {}
-            Some(run) if run.is_commit == is_commit => {
-                (run.last, run.updated_at) = (last, updated_at)
-            }
+            Some(run) if run.is_commit == is_commit => run.last = last,
             _ => {
                 if runs.len() == RUNS_MAX {
                     runs.remove(0);
+                    markers.complete_from = None;
                 }
+                let offset = if marker.first_offset == Offset::NONE {
+                    last.offset
+                } else {
+                    marker.first_offset
+                };
                 runs.reserve_exact(1);
                 runs.push(Run {
                     is_commit,
-                    first_epoch: transaction.producer.epoch,
-                    first_offset: marker.first_offset,
+                    first: LogPosition { offset, ..last },
                     last,
-                    updated_at,
                 });
             }
         }
     }
 
-    /// Adds the markers in the record of a completed transaction.
+    /// Applies a record after which no transaction is open.
     pub(crate) fn replay(
         &mut self,
         previous: Option<&Transaction>,
-        completed: &Transaction,
+        current: &Transaction,
         markers: &[WrittenMarker],
     ) {
         // Kafka and releases before 0.4.0 neither report nor store their markers.
         if let Some(prepared) = previous.filter(|it| it.partitions.len() > markers.len()) {
-            self.runs.remove(&prepared.producer.id);
+            self.remove(prepared.producer.id);
         }
-        markers.iter().for_each(|it| self.add(completed, it));
+        self.make_room();
+        markers.iter().for_each(|it| self.add(current, it));
+        if current.state == State::Empty || current.client_version.bumps_epoch() {
+            let own = self.producers.entry(current.producer.id).or_default();
+            own.complete_from.get_or_insert(current.producer.epoch);
+            own.updated_at = current.updated_at;
+        }
     }
 
-    /// Forgets the partitions to which a producer has not written since `time`.
-    pub(crate) fn expire(&mut self, time: Timestamp) {
-        self.runs.retain(|_, partitions| {
-            partitions.retain(|_, runs| runs.last().is_some_and(|it| it.updated_at > time));
-            !partitions.is_empty()
-        });
+    pub(crate) fn remove(&mut self, id: ProducerId) {
+        self.partition_count -= self.producers.remove(&id).map_or(0, |it| it.runs.len());
+    }
+
+    /// Forgets the older half of the producers if there are too many entries.
+    fn make_room(&mut self) {
+        if self.producers.len() + self.partition_count > ENTRIES_MAX {
+            let mut by_age =
+                Vec::from_iter(self.producers.iter().map(|(id, it)| (it.updated_at, *id)));
+            by_age.sort_unstable();
+            by_age.truncate(by_age.len() / 2);
+            by_age.into_iter().for_each(|(_, id)| self.remove(id));
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const PARTITION: PartitionKey = (TopicId::ZERO, PartitionIndex(0));
+
+    fn at(epoch: i32, offset: i64) -> LogPosition {
+        LogPosition {
+            leader_epoch: LeaderEpoch(epoch),
+            offset: Offset(offset),
+        }
+    }
+
+    /// Completes a transaction with one record at `offset`, in leader epoch 5.
+    fn complete(outcomes: &mut Outcomes, id: i64, state: State, offset: i64) -> Producer {
+        let transaction = Transaction {
+            state,
+            previous_producer_id: ProducerId(id),
+            updated_at: Timestamp(id),
+            ..Transaction::new_unused(ProducerId(id))
+        };
+        let marker = WrittenMarker {
+            partition: PARTITION,
+            position: at(5, offset + 1),
+            first_offset: Offset(offset),
+        };
+        outcomes.replay(None, &transaction, &[marker]);
+        transaction.producer
+    }
+
+    #[test]
+    fn transaction_before_known_markers_is_not_committed() {
+        for (is_history_complete, count, expected) in
+            [(true, 16, true), (true, 18, false), (false, 1, false)]
+        {
+            let (outcomes, unused) = (
+                &mut Outcomes::default(),
+                Transaction::new_unused(ProducerId(1)),
+            );
+            if is_history_complete {
+                outcomes.replay(None, &unused, &[]);
+            }
+            for (index, state) in (0..count).zip(
+                [State::CompleteCommit, State::CompleteAbort]
+                    .into_iter()
+                    .cycle(),
+            ) {
+                complete(outcomes, 1, state, 2 * index);
+            }
+            assert_eq!(
+                outcomes.find(unused.producer, PARTITION, at(4, 100)),
+                Some(expected)
+            );
+            assert_eq!(outcomes.find(unused.producer, PARTITION, at(5, 100)), None);
+        }
+    }
+
+    #[test]
+    fn least_recent_producers_are_forgotten() {
+        let outcomes = &mut Outcomes::default();
+        let producers =
+            Vec::from_iter((0..10_000).map(|id| complete(outcomes, id, State::CompleteCommit, 0)));
+        let found = [0, 9_000].map(|it| outcomes.find(producers[it], PARTITION, at(5, 0)));
+        assert_eq!(found, [None, Some(true)]);
     }
 }

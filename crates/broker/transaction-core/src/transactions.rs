@@ -62,7 +62,7 @@ impl Transactions {
         self.version = version;
     }
 
-    /// Returns whether a transaction was committed, or `None` if it is not known to have ended.
+    /// Returns whether a transaction is known to be committed, or `None` if it may still be open.
     /// `start` is its first offset in the partition, with the leader epoch of any of its batches.
     #[must_use]
     pub fn outcome(
@@ -385,7 +385,6 @@ impl Transactions {
     fn expire_unused_ids(&mut self, step: &mut Step<'_, Self>) {
         let expiration = i64::try_from(self.settings.expiration.as_millis()).unwrap_or(i64::MAX);
         let unused_since = step.now.wall.0.saturating_sub(expiration);
-        self.outcomes.expire(Timestamp(unused_since));
         let is_expired = |transaction: &Transaction| {
             let is_open = transaction.state == State::Ongoing || transaction.state.is_ending();
             !is_open && transaction.updated_at.0 <= unused_since
@@ -429,7 +428,9 @@ impl Shard for Transactions {
 
     fn replay(&mut self, record: &TransactionRecord, _: Option<ProducerId>) {
         let Some(value) = &record.value else {
-            self.by_id.remove(&record.id);
+            if let Some(removed) = self.by_id.remove(&record.id) {
+                self.outcomes.remove(removed.producer.id);
+            }
             self.ongoing.remove(&record.id);
             return;
         };
@@ -439,7 +440,7 @@ impl Shard for Transactions {
             self.ongoing.remove(&record.id);
         }
         let previous = self.by_id.insert(record.id.clone(), Arc::clone(value));
-        if value.state.has_ended() {
+        if value.state.has_ended() || value.state == State::Empty {
             self.completions.written.remove(&record.id);
             self.outcomes
                 .replay(previous.as_deref(), value, &record.markers);
@@ -519,6 +520,10 @@ impl Shard for Transactions {
             return;
         }
         for record in records {
+            if failure == WriteFailure::Rejected {
+                // Without the markers' positions, the record is smaller than the previous one.
+                self.completions.written.remove(&record.id);
+            }
             // The markers are already written, so the completion must be recorded eventually.
             let transaction = self.by_id.get(&record.id);
             if transaction.is_some_and(|transaction| transaction.state.is_ending()) {

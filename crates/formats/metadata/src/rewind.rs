@@ -34,8 +34,8 @@ impl PartitionRegistration {
         match self.awaits_branch() {
             true => LogBranch {
                 epoch: self.branch_epoch(),
-                parent_epoch: LeaderEpoch::NONE,
                 start_offset: Offset::NONE,
+                ..LogBranch::default()
             },
             false => self.branch,
         }

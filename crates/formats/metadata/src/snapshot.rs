@@ -222,6 +222,7 @@ impl PartitionRegistration {
             branch_epoch: self.branch.epoch.0,
             branch_parent_epoch: self.branch.parent_epoch.0,
             branch_start_offset: self.branch.start_offset.0,
+            parent_branch_epoch: self.branch.parent_branch_epoch.0,
             last_known_elr: unless_empty(&self.last_known_eligible_leaders),
         }
     }

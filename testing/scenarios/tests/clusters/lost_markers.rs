@@ -1,9 +1,14 @@
 //! A transaction keeps its outcome in a log that has missed its marker.
 
 use protocol::ErrorCode;
+use protocol::messages::fetch::PartitionData;
+use protocol::messages::write_txn_markers::{
+    WritableTxnMarker, WritableTxnMarkerTopic, WriteTxnMarkersRequest,
+};
+use records::{Batch, BatchHeader};
 use scenarios::{Fixture, TOPIC, TxnResult, end_txn_request, sized_fetch_request};
 
-use crate::ledger::{elect_uncleanly, leader, recover, setups, start_ledger};
+use crate::ledger::{Setup, elect_uncleanly, leader, recover, setups, start_ledger};
 use crate::restored_transactions::{add_partition, begin, produce_request};
 use crate::volumes::{start_on, use_directories};
 
@@ -19,63 +24,86 @@ fn cases() -> impl Iterator<Item = (bool, [TxnResult; 2])> {
 }
 
 /// A producer whose coordinator is member 1.
-struct Producer {
-    fixture: Fixture,
+pub(crate) struct Producer {
+    pub(crate) fixture: Fixture,
     id: i64,
     epoch: i16,
-    sequence: i32,
-    bumps_epoch: bool,
+    pub(crate) bumps_epoch: bool,
 }
 
 impl Producer {
-    /// Opens a transaction at offset 1.
-    fn start(replicas: &[i32], bumps_epoch: bool) -> Self {
-        let mut fixture = start_ledger(
-            1,
-            setups().next().expect("a setup"),
-            "transaction.state.log.min.isr=1\n",
-        );
+    pub(crate) fn new(seed: u64, setup: Setup) -> Self {
+        let mut fixture = start_ledger(seed, setup, "transaction.state.log.min.isr=1\n");
         fixture.create_assigned_topic("__transaction_state", &[&[2]], &[]);
-        fixture.reassign(TOPIC, replicas);
-        recover(&mut fixture);
         let id = begin(&mut fixture, TOPIC);
-        let mut producer = Self {
+        Self {
             fixture,
             id,
             epoch: 0,
-            sequence: 0,
+            bumps_epoch: false,
+        }
+    }
+
+    /// Opens a transaction at offset 1.
+    fn start(replicas: &[i32], bumps_epoch: bool) -> Self {
+        let mut producer = Self {
             bumps_epoch,
+            ..Self::new(1, setups().next().expect("a setup"))
         };
+        producer.fixture.reassign(TOPIC, replicas);
+        recover(&mut producer.fixture);
         producer.write();
         producer
     }
 
-    fn write(&mut self) {
+    fn fetch(&mut self, isolation_level: i8) -> PartitionData {
+        self.fixture
+            .wait_until("a leader", |it| leader(it).is_some());
+        let mut request = sized_fetch_request(TOPIC, 0, 0, 1 << 20);
+        request.isolation_level = isolation_level;
+        self.fixture
+            .fetch_from(leader(&self.fixture).expect("a leader"), &request)
+    }
+
+    /// Returns the headers of the producer's batches in the leader's log, without markers.
+    pub(crate) fn batches(&mut self) -> Vec<BatchHeader> {
+        let bytes = self
+            .fetch(0)
+            .records
+            .and_then(|it| it.into_bytes().ok())
+            .unwrap_or_default();
+        let headers = Batch::split_lenient(bytes).map(|it| *it.expect("a batch").header());
+        headers.filter(|it| it.base_sequence >= 0).collect()
+    }
+
+    pub(crate) fn write(&mut self) {
         add_partition(&mut self.fixture, TOPIC, (self.id, self.epoch));
-        let request = produce_request(TOPIC, (self.id, self.epoch), self.sequence);
+        // A client would get a new epoch after a gap in its sequence numbers.
+        let last = self
+            .batches()
+            .pop()
+            .filter(|it| it.producer_epoch.0 == self.epoch);
+        let request = produce_request(
+            TOPIC,
+            (self.id, self.epoch),
+            last.map_or(0, |it| it.base_sequence + 1),
+        );
         self.fixture.wait_until("a write", |it| {
             leader(it).is_some_and(|member| it.produce_to(member, &request).error_code == 0)
         });
-        self.sequence += 1;
     }
 
-    fn end(&mut self, result: TxnResult) {
+    pub(crate) fn end(&mut self, result: TxnResult) {
         let request = end_txn_request(TOPIC, (self.id, self.epoch), result);
         let version = if self.bumps_epoch { 5 } else { 3 };
         assert_eq!(self.fixture.send_to(1, version, &request).error_code, 0);
-        if self.bumps_epoch {
-            (self.epoch, self.sequence) = (self.epoch + 1, 0);
-        }
+        self.epoch += i16::from(self.bumps_epoch);
         self.fixture.run_for_secs(3);
     }
 
     /// Checks that no transaction is open, and returns the first offsets of the aborted ones.
-    fn aborted(&mut self) -> Vec<i64> {
-        let mut request = sized_fetch_request(TOPIC, 0, 0, 1 << 20);
-        request.isolation_level = 1;
-        let response = self
-            .fixture
-            .fetch_from(leader(&self.fixture).expect("a leader"), &request);
+    pub(crate) fn aborted(&mut self) -> Vec<i64> {
+        let response = self.fetch(1);
         assert_eq!(response.last_stable_offset, response.high_watermark);
         response
             .aborted_transactions
@@ -156,8 +184,6 @@ fn outcome_survives_unclean_election() {
         producer.fixture.start_node(3);
         producer.fixture.run_for_secs(10);
         elect_uncleanly(&mut producer.fixture, 1);
-        // A client would get a new epoch after the gap in its sequence numbers.
-        producer.sequence = i32::from(!bumps_epoch);
         producer.assert_separate_outcomes(second);
     }
 }
@@ -223,4 +249,47 @@ fn markers_of_deleted_topic_do_not_end_transaction() {
     producer.fixture.run_for_secs(30);
     producer.end(TxnResult::Commit);
     assert_eq!(producer.aborted(), [0; 0]);
+}
+
+#[test]
+fn transaction_completes_if_its_markers_do_not_fit_into_record() {
+    let producer = &mut Producer::start(&[3], false);
+    producer.fixture.alter_config(
+        (scenarios::TOPIC_RESOURCE, "__transaction_state"),
+        "max.message.bytes",
+        "150",
+    );
+    producer.end(TxnResult::Commit);
+    producer.assert_separate_outcomes(TxnResult::Abort);
+}
+
+#[test]
+fn marker_for_substitute_rejects_batch_that_is_being_verified() {
+    let Producer { fixture, id, .. } = &mut Producer::start(&[3], false);
+    start_on(fixture, 2, "/empty");
+    fixture.disconnect(1, 2);
+    let pending = fixture.begin_send(2, 9, &produce_request(TOPIC, (*id, 0), 0));
+    fixture.run_for_ms(50);
+    let topic = WritableTxnMarkerTopic {
+        name: TOPIC.into(),
+        partition_indexes: vec![0],
+    };
+    let marker = WritableTxnMarker {
+        producer_id: *id,
+        topics: vec![topic],
+        ..Default::default()
+    };
+    fixture.send_to(
+        2,
+        1,
+        &WriteTxnMarkersRequest {
+            markers: vec![marker],
+        },
+    );
+    fixture.heal();
+    let response = fixture.receive(pending);
+    assert_eq!(
+        response.responses[0].partition_responses[0].error_code,
+        ErrorCode::InvalidTxnState.code()
+    );
 }

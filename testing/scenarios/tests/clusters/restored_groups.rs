@@ -14,7 +14,7 @@ pub(crate) fn commit_offset(fixture: &mut Fixture, offset: i64) {
     });
 }
 
-fn all_offsets_request() -> OffsetFetchRequest {
+pub(crate) fn all_offsets_request() -> OffsetFetchRequest {
     OffsetFetchRequest {
         group_id: GROUP.into(),
         topics: None,
@@ -43,7 +43,7 @@ pub(crate) fn start_with_group(seed: u64, setup: Setup) -> Fixture {
 }
 
 /// Restores member 2 while the other nodes keep running, and writes five records.
-fn restore_replica(fixture: &mut Fixture, backup: &DiskCopy) {
+pub(crate) fn restore_replica(fixture: &mut Fixture, backup: &DiskCopy) {
     fixture.stop_node(2);
     fixture.disk(2).restore(backup);
     fixture.declare_restore(2);

@@ -4,10 +4,15 @@ use std::time::Duration;
 
 use environment::Disk as _;
 use environment_sim::Crash;
+use protocol::messages::offset_for_leader_epoch::{
+    OffsetForLeaderEpochRequest, OffsetForLeaderPartition, OffsetForLeaderTopic,
+};
 use scenarios::{Fixture, TOPIC, TOPIC_RESOURCE};
 
 use crate::ledger::{elect_uncleanly, recover, setups, stored, write};
-use crate::restored_groups::{commit_offset, committed_offset, start_with_group};
+use crate::restored_groups::{
+    all_offsets_request, commit_offset, committed_offset, restore_replica, start_with_group,
+};
 use crate::restores::{back_up, restore};
 use crate::volumes::start_on;
 
@@ -199,4 +204,100 @@ fn offset_has_epoch_while_partition_is_offline() {
     let epoch = fixture.partition(TOPIC, 0).leader_epoch;
     fixture.stop_node(2);
     assert_eq!(committed_offset(fixture), (1, epoch.0));
+}
+
+#[test]
+fn first_request_after_loss_gets_no_error() {
+    let fixture = &mut start_with_group(1, setups().next().unwrap());
+    commit_offset(fixture, 1);
+    start_on(fixture, 2, "/empty");
+    let response = fixture.send_to(1, 7, &all_offsets_request());
+    assert_eq!(response.topics[0].partitions[0].committed_offset, 0);
+}
+
+#[test]
+fn new_group_keeps_its_offset_in_backup_from_before_power_failures() {
+    let fixture = &mut start_with_group(1, setups().next().unwrap());
+    (0..3).for_each(|_| write(fixture, 1));
+    let backup = back_up(fixture, 2);
+    write(fixture, 2);
+    for _ in 0..2 {
+        fixture.cluster.crash(2, Crash::Machine);
+        recover(fixture);
+        fixture.run_for_secs(5);
+    }
+    commit_offset(fixture, 3);
+    restore_replica(fixture, &backup);
+    assert_eq!(committed_offset(fixture).0, 3);
+}
+
+#[test]
+fn group_does_not_resume_below_start_of_original_log() {
+    for (log_start, is_new_group) in [(5, false), (3, true)] {
+        let fixture = &mut start_with_group(1, setups().next().unwrap());
+        (0..4).for_each(|_| write(fixture, 1));
+        if !is_new_group {
+            commit_offset(fixture, 5);
+        }
+        fixture.first_broker = 2;
+        assert_eq!(fixture.try_delete_records(TOPIC, log_start), 0);
+        start_on(fixture, 2, "/empty");
+        write(fixture, 2);
+        commit_offset(fixture, 1);
+        start_on(fixture, 2, "/data");
+        assert_eq!(committed_offset(fixture).0, log_start);
+    }
+}
+
+#[test]
+fn running_consumer_goes_back_to_where_logs_differ() {
+    let fixture = &mut start_with_group(1, setups().next().unwrap());
+    (0..4).for_each(|_| write(fixture, 1));
+    let epochs = ["/empty", "/data"].map(|directory| {
+        let epoch = fixture.partition(TOPIC, 0).leader_epoch.0;
+        start_on(fixture, 2, directory);
+        write(fixture, 2);
+        epoch
+    });
+    let partitions = epochs.map(|leader_epoch| OffsetForLeaderPartition {
+        leader_epoch,
+        ..Default::default()
+    });
+    let request = OffsetForLeaderEpochRequest {
+        topics: vec![OffsetForLeaderTopic {
+            topic: TOPIC.into(),
+            partitions: partitions.into(),
+        }],
+        ..Default::default()
+    };
+    let results = fixture.send_to(2, 4, &request).topics.remove(0).partitions;
+    assert_eq!([results[0].end_offset, results[1].end_offset], [5, 0]);
+}
+
+#[test]
+fn commit_of_many_partitions_has_no_additional_bytes() {
+    let fixture = &mut start_with_group(1, setups().next().unwrap());
+    commit_offset(fixture, 1);
+    start_on(fixture, 2, "/empty");
+    let mut request = scenarios::offset_commit_request(scenarios::GROUP, TOPIC, 0);
+    request.topics[0].partitions = vec![Default::default(); 10_000];
+    assert_eq!(
+        fixture.send_to(1, 8, &request).topics[0].partitions[0].error_code,
+        0
+    );
+}
+
+#[test]
+fn lag_counts_from_where_group_resumes() {
+    let fixture = &mut start_with_group(1, setups().next().unwrap());
+    commit_offset(fixture, 1);
+    start_on(fixture, 2, "/empty");
+    (0..3).for_each(|_| write(fixture, 2));
+    fixture.scrape(1);
+    fixture.run_for_secs(40);
+    let text = fixture.scrape(1);
+    let lag = text
+        .lines()
+        .find(|it| it.starts_with("highwater_group_lag_records{"));
+    assert!(lag.is_some_and(|it| it.ends_with(" 3")), "{lag:?}");
 }

@@ -81,6 +81,7 @@ fn route_describe_configs(
         }
         Ok(body) if lag::is_lag_query(&body) => {
             let (leader, groups) = (&broker.leader_lag, &broker.group_coordinator);
+            let groups = (&**groups, &*broker.offset_limits);
             lag::describe_lag(replicas, leader, groups, &broker.quotas, cx, request, &body)
         }
         Ok(body) => {

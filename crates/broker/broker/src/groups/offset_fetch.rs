@@ -126,24 +126,23 @@ impl GroupFetcher<'_> {
             topics,
             require_stable: self.require_stable,
         };
-        let (limits, now) = (Arc::clone(self.limits), cx.now.instant);
+        let (limits, now, to) = (Arc::clone(self.limits), cx.now.instant, request.to);
         let respond = move |result| {
             let outcome = extract_outcome(result, |result| match result {
                 GroupResponse::Fetch(outcome) => Some(outcome),
                 _ => None,
             });
-            let outcome = outcome.and_then(|mut fetched| {
-                if fetches_all {
-                    let access = Access::new(authorizer(&config), &requester, &image);
-                    fetched.retain(|it| may_describe(access, &it.topic));
-                }
-                limits.apply(&image, fetched, now)
-            });
-            let group = match outcome {
-                Ok(fetched) => group_response(&image, version, group_id, fetched, rejected),
-                Err(error) => failed_group(group_id, &requested, error),
+            let mut fetched = match outcome {
+                Ok(fetched) => fetched,
+                Err(error) => return complete(failed_group(group_id, &requested, error)),
             };
-            complete(group)
+            if fetches_all {
+                let access = Access::new(authorizer(&config), &requester, &image);
+                fetched.retain(|it| may_describe(access, &it.topic));
+            }
+            limits.apply(to, fetched, now, move |fetched| {
+                complete(group_response(&image, version, group_id, fetched, rejected))
+            })
         };
         self.group_coordinator.submit_part(
             cx,

@@ -6,15 +6,17 @@
 //! An unavailable partition must not keep the group from its other ones. Its offset is returned
 //! with an epoch from before the loss instead, from which a client finds the limit (KIP-320).
 
+mod waiting;
+
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
 use codec::Text;
 use environment::Lane;
-use group_core::{FetchedOffset, FetchedTopic, LogVersion};
+use group_core::{CommittedOffset, EpochEnd, FetchedTopic, GroupId, Groups, LogVersion};
+use lag_core::PartitionProgress;
 use metadata::{Image, PartitionRegistration, Topic};
-use protocol::ErrorCode;
 use protocol::messages::offset_for_leader_epoch::{
     OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse, OffsetForLeaderPartition,
     OffsetForLeaderTopic,
@@ -24,18 +26,32 @@ use replicas::runtime::calls::{CallIds, Calls};
 use replicas::runtime::context::Context;
 use replicas::runtime::shared::Shared;
 use replicas::runtime::sync::Mutex;
-use types::{BrokerId, Instant, LeaderEpoch, Offset, PartitionIndex, Timestamp, TopicId};
+use types::{BrokerId, Instant, LeaderEpoch, Now, Offset, PartitionIndex, Timestamp, TopicId};
 
+use self::waiting::WaitingFetches;
 use crate::api::access::topic_without_acl_check;
 
 /// How long a group waits for a leader's response, including retries.
-const LOOKUP_TIMEOUT: Duration = Duration::from_secs(10);
+const LOOKUP_TIMEOUT: Duration = Duration::from_secs(5);
 
 pub(crate) struct OffsetLimits {
     shared: Arc<Shared>,
     pub(crate) calls: Calls<Arc<Self>>,
     /// A leaf lock.
     state: Mutex<State>,
+    /// A leaf lock.
+    waiting: Mutex<WaitingFetches>,
+}
+
+/// Where a group resumes after a possible loss.
+enum Limit {
+    Known(Offset),
+    Unknown {
+        /// The partition's leader epoch at the commit.
+        epoch: LeaderEpoch,
+        /// Whether a leader may still respond in time.
+        is_awaited: bool,
+    },
 }
 
 #[derive(Default)]
@@ -52,7 +68,7 @@ struct Lookup {
     leader_epoch: LeaderEpoch,
     deadline: Instant,
     is_pending: bool,
-    end: Option<(LeaderEpoch, Offset)>,
+    end: Option<EpochEnd>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -69,34 +85,82 @@ impl OffsetLimits {
             shared: Arc::clone(shared),
             calls: Calls::new(calls.clone(), Arc::clone(shared)),
             state: Mutex::default(),
+            waiting: Mutex::default(),
         })
     }
 
-    /// Limits the offsets in `fetched`. Fails with a retriable error if a leader must be asked
-    /// first, which [`Self::send_lookups`] does.
-    pub(super) fn apply(
-        &self,
-        image: &Image,
-        mut fetched: Vec<FetchedTopic>,
-        now: Instant,
-    ) -> Result<Vec<FetchedTopic>, ErrorCode> {
-        let mut is_complete = true;
-        for FetchedTopic { topic, partitions } in &mut fetched {
-            if let Some(topic) = topic_without_acl_check(image, topic.as_str()) {
-                for offset in partitions {
-                    is_complete &= self.limit_offset(image, topic, offset, now);
+    /// Limits the offsets in `fetched`, unless the group must wait for a lookup. Returns whether it
+    /// has done so.
+    fn try_apply(&self, fetched: &mut [FetchedTopic], now: Instant, deadline: Instant) -> bool {
+        let (image, mut changes) = (self.shared.image.load(), Vec::new());
+        for FetchedTopic { topic, partitions } in fetched {
+            let topic = topic_without_acl_check(&image, topic.as_str());
+            changes.extend(partitions.iter_mut().filter_map(|it| {
+                let committed = it.value.as_mut()?;
+                Some((
+                    self.limit(&image, topic?, it.partition, committed, now)?,
+                    committed,
+                ))
+            }));
+        }
+        if now < deadline
+            && changes.iter().any(|(it, _)| {
+                matches!(
+                    it,
+                    Limit::Unknown {
+                        is_awaited: true,
+                        ..
+                    }
+                )
+            })
+        {
+            return false;
+        }
+        for (limit, committed) in changes {
+            match limit {
+                Limit::Known(offset) if offset != committed.offset => {
+                    (committed.offset, committed.leader_epoch) = (offset, LeaderEpoch::NONE)
                 }
+                Limit::Unknown { epoch, .. } if committed.leader_epoch < LeaderEpoch(0) => {
+                    committed.leader_epoch = epoch
+                }
+                _ => {}
             }
         }
-        match is_complete {
-            true => Ok(fetched),
-            false => Err(ErrorCode::CoordinatorLoadInProgress),
-        }
+        true
     }
 
-    /// Sends the lookups that [`Self::apply`] has queued to the partitions' leaders.
-    pub(super) fn send_lookups(&self, cx: &mut Context<'_>) {
+    /// Like [`Groups::progress`], with the limits that are known already.
+    pub(crate) fn progress(
+        &self,
+        groups: &Groups,
+        group: &GroupId,
+        now: Now,
+    ) -> Vec<PartitionProgress> {
+        let (image, mut all) = (
+            self.shared.image.load(),
+            Vec::from_iter(groups.progress(group, now.wall)),
+        );
+        for progress in &mut all {
+            if let Some(topic) = topic_without_acl_check(&image, progress.topic.as_str())
+                && let Some(committed) =
+                    groups.committed_offset(group, &progress.topic, progress.partition)
+                && let Some(Limit::Known(offset)) =
+                    self.limit(&image, topic, progress.partition, committed, now.instant)
+            {
+                progress.offset = offset;
+            }
+        }
+        all
+    }
+
+    /// Sends the queued lookups to the partitions' leaders. Call this after reading offsets.
+    pub(crate) fn send_lookups(&self, cx: &mut Context<'_>) {
+        self.schedule_retry(cx);
         let mut queued = std::mem::take(&mut locked(&self.state).queued);
+        if queued.is_empty() {
+            return;
+        }
         queued.sort_unstable();
         let image = self.shared.image.load();
         // A request can name each partition only once.
@@ -118,26 +182,40 @@ impl OffsetLimits {
             };
             let request = build_request(&image, shared.id, &keys);
             self.calls
-                .send(cx, target, request, move |this, _, result| {
-                    this.finish_lookups(&keys, &result.unwrap_or_default());
+                .send(cx, target, request, move |this, cx, result| {
+                    if this.finish_lookups(&keys, &result.unwrap_or_default()) {
+                        this.retry_fetches(cx);
+                    }
                 });
         }
     }
 
-    /// Stores the results in `response`. The client's next attempt repeats the other lookups.
-    fn finish_lookups(&self, keys: &[(Key, LeaderEpoch)], response: &OffsetForLeaderEpochResponse) {
+    /// Stores the results in `response`, and returns whether there are any.
+    fn finish_lookups(
+        &self,
+        keys: &[(Key, LeaderEpoch)],
+        response: &OffsetForLeaderEpochResponse,
+    ) -> bool {
         let image = self.shared.image.load();
         let mut ends = BTreeMap::new();
         for topic in &response.topics {
             let id = image.topics().id_of(&topic.topic).unwrap_or_default();
             for result in topic.partitions.iter().filter(|it| it.error_code == 0) {
                 // The end is undefined if the partition had no epochs left for a rollback.
-                let end = match result.end_offset {
+                let (epoch, end) = match result.end_offset {
                     0.. => (LeaderEpoch(result.leader_epoch), Offset(result.end_offset)),
                     _ => (LeaderEpoch(i32::MAX), Offset::MAX),
                 };
                 let partition = PartitionIndex(result.partition);
-                ends.insert((id, partition), end);
+                let log_start = Offset(result.log_start_offset);
+                ends.insert(
+                    (id, partition),
+                    EpochEnd {
+                        epoch,
+                        end,
+                        log_start,
+                    },
+                );
             }
         }
         let mut state = locked(&self.state);
@@ -152,53 +230,40 @@ impl OffsetLimits {
                 lookup.end = ends.get(&(key.topic, key.partition)).copied();
             }
         }
+        !ends.is_empty()
     }
 
-    /// Returns `false` if the group must wait for a lookup.
-    fn limit_offset(
+    /// Returns `None` if the partition has lost nothing since the commit.
+    fn limit(
         &self,
         image: &Image,
         topic: &Topic,
-        fetched: &mut FetchedOffset,
+        index: PartitionIndex,
+        committed: &CommittedOffset,
         now: Instant,
-    ) -> bool {
-        let (Some(committed), Some(partition)) =
-            (&mut fetched.value, topic.partition(fetched.partition))
-        else {
-            return true;
-        };
+    ) -> Option<Limit> {
+        let partition = topic.partition(index)?;
         let log = committed
             .history
             .log
             .or_else(|| estimate_log_version(image, partition, committed.commit_timestamp));
-        let Some(log) = log
-            .filter(|it| it.leader_epoch < image.last_loss(partition) || !partition.has_leader())
-        else {
-            return true;
-        };
-        let mut must_wait = false;
+        let log = log
+            .filter(|it| it.leader_epoch < image.last_loss(partition) || !partition.has_leader())?;
+        let mut is_awaited = false;
         let offset = committed.resume_offset(log, |epoch| {
             let key = Key {
                 topic: topic.id,
-                partition: fetched.partition,
+                partition: index,
                 epoch,
             };
             let lookup = partition
                 .has_leader()
                 .then(|| locked(&self.state).look_up(key, partition.leader_epoch, now))?;
-            must_wait = lookup.end.is_none() && now < lookup.deadline;
+            is_awaited = now < lookup.deadline;
             lookup.end
         });
-        match offset {
-            Some(offset) if offset != committed.offset => {
-                (committed.offset, committed.leader_epoch) = (offset, LeaderEpoch::NONE)
-            }
-            None if committed.leader_epoch < LeaderEpoch(0) => {
-                committed.leader_epoch = log.leader_epoch
-            }
-            _ => {}
-        }
-        !must_wait
+        let epoch = log.leader_epoch;
+        Some(offset.map_or(Limit::Unknown { epoch, is_awaited }, Limit::Known))
     }
 }
 

@@ -32,6 +32,7 @@ use crate::api::quotas::ClientQuotas;
 use crate::api::request::Request;
 use crate::groups::GroupCoordinator;
 use crate::groups::consumer_group_describe::has_denied_topic;
+use crate::groups::offset_limits::OffsetLimits;
 use crate::groups::streams_group_describe::authorize_topics;
 
 const QUEUED_QUERIES_MAX: usize = 256;
@@ -55,7 +56,7 @@ pub(crate) fn is_lag_query(body: &DescribeConfigsRequest) -> bool {
 pub(crate) fn describe_lag(
     replicas: &Replicas,
     leader: &Arc<LeaderLag>,
-    groups: &GroupCoordinator,
+    (groups, limits): (&GroupCoordinator, &OffsetLimits),
     quotas: &ClientQuotas,
     cx: &mut Context<'_>,
     request: &Request<'_>,
@@ -73,6 +74,7 @@ pub(crate) fn describe_lag(
     let mut handler = Handler {
         replicas,
         groups,
+        limits,
         quotas,
         request,
         image: &image,
@@ -86,6 +88,7 @@ pub(crate) fn describe_lag(
         results: results.collect(),
         ..DescribeConfigsResponse::default()
     };
+    limits.send_lookups(cx);
     if handler.lookups.is_empty() {
         return request.reply(&response);
     }
@@ -124,6 +127,7 @@ struct Lookup {
 struct Handler<'a> {
     replicas: &'a Replicas,
     groups: &'a GroupCoordinator,
+    limits: &'a OffsetLimits,
     quotas: &'a ClientQuotas,
     request: &'a Request<'a>,
     image: &'a Image,
@@ -207,7 +211,7 @@ impl<'a> Handler<'a> {
         let (group, now) = (GroupId::new(name), self.now.wall);
         let wants_rebalances = keys.iter().any(|key| key.as_str() == REBALANCES_KEY);
         let state = self.groups.read(name, |groups| {
-            let progress: Vec<_> = groups.progress(&group, now).collect();
+            let progress = self.limits.progress(groups, &group, self.now);
             let described = wants_rebalances.then(|| groups.describe_consumer_group(&group));
             let streams = wants_rebalances.then(|| groups.describe_streams_group(&group));
             (progress, groups.rebalances(&group, now), described, streams)

@@ -25,6 +25,7 @@ use super::refresh::Refresh;
 use super::share_progress::ShareProgress;
 use super::snapshot::Snapshot;
 use crate::groups::GroupCoordinator;
+use crate::groups::offset_limits::OffsetLimits;
 use crate::share::Shares;
 use crate::share::offsets::start_offsets::StartOffsets;
 
@@ -42,6 +43,7 @@ pub(crate) struct LagExporter {
     shared: Arc<Shared>,
     replicas: Arc<Replicas>,
     groups: Arc<GroupCoordinator>,
+    limits: Arc<OffsetLimits>,
     shares: Arc<Shares>,
     pub(crate) calls: Calls<Arc<Self>>,
     /// A leaf lock, held only briefly.
@@ -75,6 +77,7 @@ impl LagExporter {
         shared: &Arc<Shared>,
         replicas: &Arc<Replicas>,
         groups: &Arc<GroupCoordinator>,
+        limits: &Arc<OffsetLimits>,
         shares: &Arc<Shares>,
         calls: &CallIds,
     ) -> Arc<Self> {
@@ -82,6 +85,7 @@ impl LagExporter {
             shared: Arc::clone(shared),
             replicas: Arc::clone(replicas),
             groups: Arc::clone(groups),
+            limits: Arc::clone(limits),
             calls: Calls::new(calls.clone(), Arc::clone(shared)),
             state: Mutex::default(),
             running: Mutex::default(),
@@ -141,11 +145,13 @@ impl LagExporter {
         let mut progress = locked(&self.share_progress).update(share_groups, cx.now.wall);
         // The groups of a partition that is still loading appear in a later refresh.
         let _ = self.groups.read_all(|groups| {
-            progress.extend(groups.groups_with_offsets().map(|group| {
-                let partitions = groups.progress(group, cx.now.wall);
-                (group.clone(), partitions.collect())
-            }));
+            progress.extend(
+                groups
+                    .groups_with_offsets()
+                    .map(|group| (group.clone(), self.limits.progress(groups, group, cx.now))),
+            );
         });
+        self.limits.send_lookups(cx);
         let refresh = Refresh::new(progress);
         let image = self.shared.image.load_full();
         let mut requests = refresh.requests(&image);

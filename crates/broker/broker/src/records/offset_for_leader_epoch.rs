@@ -45,7 +45,7 @@ pub(crate) fn offset_for_leader_epoch(
                 }
             };
             match resolved {
-                Ok(resolved) => end_of_epoch(replicas, resolved.id, requested),
+                Ok(resolved) => end_of_epoch(replicas, resolved.id, requested, body.replica_id < 0),
                 Err(error) => undefined_end_offset(requested, error),
             }
         });
@@ -124,6 +124,7 @@ fn end_of_epoch(
     replicas: &Replicas,
     topic: TopicId,
     requested: &OffsetForLeaderPartition,
+    is_consumer: bool,
 ) -> EpochEndOffset {
     let index = PartitionIndex(requested.partition);
     let Some(hosted) = replicas.partitions.get(topic, index) else {
@@ -136,11 +137,19 @@ fn end_of_epoch(
     if !hosted.is_serving_leader() {
         return undefined_end_offset(requested, ErrorCode::NotLeaderOrFollower);
     }
-    match hosted.log.end_of_epoch(LeaderEpoch(requested.leader_epoch)) {
+    let epoch = LeaderEpoch(requested.leader_epoch);
+    match hosted.log.end_of_epoch(epoch) {
+        Ok(Some(epoch_end)) if is_consumer => EpochEndOffset {
+            partition: requested.partition,
+            leader_epoch: epoch_end.epoch.0,
+            end_offset: hosted.epoch_end_for_consumer(epoch, epoch_end).0,
+            ..EpochEndOffset::default()
+        },
         Ok(Some(epoch_end)) => EpochEndOffset {
             partition: requested.partition,
             leader_epoch: epoch_end.epoch.0,
             end_offset: epoch_end.end_offset.0,
+            log_start_offset: hosted.log.log_start_offset().0,
             ..EpochEndOffset::default()
         },
         Ok(None) => undefined_end_offset(requested, ErrorCode::None),
@@ -152,7 +161,6 @@ fn undefined_end_offset(requested: &OffsetForLeaderPartition, error: ErrorCode) 
     EpochEndOffset {
         error_code: error.code(),
         partition: requested.partition,
-        leader_epoch: -1,
-        end_offset: -1,
+        ..EpochEndOffset::default()
     }
 }

@@ -136,6 +136,7 @@ impl MarkerWriter<'_> {
             && self.replicas.awaits_original(&hosted, position.offset)
         {
             // After any write, the log would be preferred to its original.
+            hosted.skip_marker(marker);
             PartitionResult::complete(ErrorCode::None)
         } else if topic == CONSUMER_OFFSETS {
             self.write_via_group_coordinator(cx, marker, index, slot);

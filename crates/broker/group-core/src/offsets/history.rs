@@ -8,7 +8,19 @@ use types::{LeaderEpoch, LogBranch, Offset};
 
 use crate::CommittedOffset;
 
-const EARLIER_OFFSETS_MAX: usize = 4;
+/// The number of branches that an offset remembers, including its own.
+const BRANCHES_MAX: usize = 5;
+/// The same for all offsets of a commit together, which must fit into one batch.
+const BRANCHES_PER_COMMIT_MAX: usize = 4096;
+
+/// What a leader's log has of a leader epoch.
+#[derive(Clone, Copy, Debug)]
+pub struct EpochEnd {
+    /// The last epoch in the log that does not exceed the requested one.
+    pub epoch: LeaderEpoch,
+    pub end: Offset,
+    pub log_start: Offset,
+}
 
 /// Identifies a partition's log at some time.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -37,12 +49,19 @@ pub struct OffsetHistory {
 }
 
 impl OffsetHistory {
-    /// Creates the history of the commit that follows `previous`.
+    /// Creates the history of the offset that follows `previous`, in a commit of `offset_count`.
     pub(super) fn new(
         previous: Option<&CommittedOffset>,
         mut log: LogVersion,
         client_epoch: LeaderEpoch,
+        offset_count: usize,
     ) -> Self {
+        let Some(earlier_max) = BRANCHES_MAX
+            .min(BRANCHES_PER_COMMIT_MAX / offset_count)
+            .checked_sub(1)
+        else {
+            return Self::default();
+        };
         let previous_log = previous
             .and_then(|it| it.history.log)
             .unwrap_or(LogVersion::before(log.branch.epoch));
@@ -58,38 +77,33 @@ impl OffsetHistory {
             .chain(older);
         Self {
             log: Some(log),
-            earlier: earlier.take(EARLIER_OFFSETS_MAX).collect(),
+            earlier: earlier.take(earlier_max).collect(),
         }
     }
 }
 
 impl CommittedOffset {
-    /// Returns where the group resumes in the partition's current log.
-    ///
-    /// `epoch_end` returns the last epoch in that log that does not exceed its argument, and the
-    /// end offset of that epoch. If that is unknown, so is the result.
+    /// Returns where the group resumes in the partition's current log, or `None` if the end of an
+    /// epoch is unknown.
     pub fn resume_offset(
         &self,
         log: LogVersion,
-        mut epoch_end: impl FnMut(LeaderEpoch) -> Option<(LeaderEpoch, Offset)>,
+        mut epoch_end: impl FnMut(LeaderEpoch) -> Option<EpochEnd>,
     ) -> Option<Offset> {
         let mut read_up_to = self.offset.min(Offset::ZERO);
-        for &(
-            offset,
-            LogVersion {
-                leader_epoch,
-                branch,
-            },
-        ) in [(self.offset, log)].iter().chain(&self.history.earlier)
-        {
-            let (epoch, end) = epoch_end(leader_epoch)?;
-            let has_parent = epoch == branch.parent_epoch;
-            let is_same_log = epoch >= branch.epoch || has_parent && end <= branch.start_offset;
-            if is_same_log || branch.start_offset == Offset::NONE {
-                return Some(read_up_to.max(offset.min(end)));
+        let all = [(self.offset, log)]
+            .into_iter()
+            .chain(self.history.earlier.iter().copied());
+        for (offset, log) in all {
+            let found = epoch_end(log.leader_epoch)?;
+            if let Some(divergence) = log.branch.divergence(found.epoch, found.end) {
+                read_up_to = read_up_to.max(offset.min(divergence)).max(found.log_start);
+                continue;
             }
-            if has_parent {
-                read_up_to = read_up_to.max(offset.min(branch.start_offset));
+            read_up_to = read_up_to.max(offset.min(found.end));
+            // A log whose records up to here are deleted may be any branch.
+            if found.end > found.log_start || read_up_to >= found.end {
+                break;
             }
         }
         Some(read_up_to)

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use coordinator_core::{Producer, Step, Ticket, TransactionEnd};
-use types::{Timestamp, TopicName};
+use types::{PartitionIndex, Timestamp, TopicName};
 
 use super::{OffsetHistory, tombstone};
 use crate::classic::Group;
@@ -83,8 +83,9 @@ impl Groups {
         let expire_timestamp = request
             .retention_ms
             .map(|retention| Timestamp(now.0.saturating_add(retention)));
-        let mut outcomes = Vec::with_capacity(request.offsets.len());
-        let mut records = Vec::with_capacity(request.offsets.len());
+        let count = request.offsets.len();
+        let mut outcomes = Vec::with_capacity(count);
+        let mut records = Vec::with_capacity(count);
         for offset in request.offsets {
             let metadata_max = self.settings.offset_metadata_max;
             let too_large = exceeds_utf16_length(&offset.metadata, metadata_max);
@@ -94,7 +95,12 @@ impl Groups {
                 error: too_large.then_some(GroupError::OffsetMetadataTooLarge { metadata_max }),
             });
             if !too_large {
-                let history = self.offset_history(&request.group, &offset);
+                let previous =
+                    self.committed_offset(&request.group, &offset.topic, offset.partition);
+                let log = self.cluster.log_version(&offset.topic, offset.partition);
+                let history = log
+                    .map(|it| OffsetHistory::new(previous, it, offset.leader_epoch, count))
+                    .unwrap_or_default();
                 records.push(GroupRecord::Offset {
                     group: request.group.clone(),
                     topic: offset.topic.clone(),
@@ -106,12 +112,16 @@ impl Groups {
         (outcomes, records)
     }
 
-    fn offset_history(&self, group: &GroupId, offset: &OffsetToCommit) -> OffsetHistory {
-        let entry = self.offsets.entry(group, &offset.topic, offset.partition);
-        let previous = entry.and_then(|it| it.committed.as_ref());
-        let log = self.cluster.log_version(&offset.topic, offset.partition);
-        log.map(|it| OffsetHistory::new(previous, it, offset.leader_epoch))
-            .unwrap_or_default()
+    pub fn committed_offset(
+        &self,
+        group: &GroupId,
+        topic: &TopicName,
+        partition: PartitionIndex,
+    ) -> Option<&CommittedOffset> {
+        self.offsets
+            .entry(group, topic, partition)?
+            .committed
+            .as_ref()
     }
 
     /// Appends a transaction marker and responds once it is committed.

@@ -123,10 +123,13 @@ impl Replicas {
             cx.effects.repairs.push(Arc::clone(&hosted));
         }
         self.check_directory(&hosted, after);
-        hosted.lock().may_complete_reassignment =
-            !after.removing_replicas.is_empty() && !after.in_sync.contains(&self.shared.id);
         let loss = image.last_loss(after);
-        hosted.lock().in_doubt.set_loss_epoch(loss);
+        let mut state = hosted.lock();
+        state.may_complete_reassignment =
+            !after.removing_replicas.is_empty() && !after.in_sync.contains(&self.shared.id);
+        state.in_doubt.set_loss_epoch(loss);
+        state.note_branch(after);
+        drop(state);
         let assignment = to_assignment(after, must_yield || epoch_ahead.is_some());
         let applied =
             hosted.apply_assignment(cx.now, &assignment, &ImageView(image), &mut cx.effects);

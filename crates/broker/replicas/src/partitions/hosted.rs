@@ -11,17 +11,17 @@ use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Arc, OnceLock, Weak};
 
 use log_state::Verifications;
-use partition_log::{FlushScope, LogConfig, LogError, PartitionLog};
+use partition_log::{FlushScope, LogError, PartitionLog};
 use replica_core::{
-    AckCondition, AckOutcome, Assignment, BrokerView, LeaderRecovery, Replica, ReplicaEffects,
-    ReplicaSettings, Role,
+    AckCondition, AckOutcome, Assignment, BrokerView, LeaderRecovery, Replica, ReplicaEffects, Role,
 };
 use types::{BrokerId, LeaderEpoch, Now, Offset, PartitionEpoch, TopicId, TopicPartition};
 
-use super::Completeness;
 use super::due_checks::{Check, DueChecks};
+use super::former_branch::FormerBranch;
 use super::in_doubt::InDoubt;
 use super::origin::LogOrigin;
+use super::{Completeness, PartitionSettings};
 use crate::monitoring::counters::TopicCounters;
 use crate::monitoring::problems::ReplicaProblem;
 use crate::reports::withdrawals::DiskFlags;
@@ -29,20 +29,6 @@ use crate::runtime::context::Effects;
 use crate::runtime::sync::MutexGuard;
 use crate::runtime::watched_lock::WatchedLock;
 use crate::waiting::{AckWait, FetchSession, SessionKey, Waiter};
-
-/// The settings of a partition, derived from its topic's configuration.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct PartitionSettings {
-    pub topic: Arc<settings::TopicConfig>,
-    pub(crate) log: Arc<LogConfig>,
-    pub(crate) replica: ReplicaSettings,
-    /// `highwater.stray.max.percent`.
-    pub(crate) stray_percent_max: u32,
-    /// See [`metadata::Image::last_rollback`].
-    pub(crate) last_rollback: LeaderEpoch,
-    /// Whether the log cleaner may compact the log.
-    pub(crate) is_cleanable: bool,
-}
 
 /// A partition that has a replica on this broker.
 #[derive(Debug)]
@@ -72,6 +58,7 @@ pub struct PartitionState {
     /// Transactions that are being verified with their coordinators.
     pub(super) verifications: Verifications,
     pub(super) in_doubt: InDoubt,
+    pub(super) former_branch: Option<Box<FormerBranch>>,
     /// Whether the partition is no longer hosted. A thread that looked the partition up earlier
     /// must check this flag before it waits, because nothing would wake it.
     pub(crate) is_retired: bool,
@@ -131,6 +118,7 @@ impl HostedPartition {
             settings,
             verifications: Verifications::default(),
             in_doubt: InDoubt::default(),
+            former_branch: None,
             is_retired: false,
             origin: LogOrigin::Other,
             may_complete_reassignment: false,

@@ -14,12 +14,14 @@ mod divergence;
 mod due_checks;
 mod epoch_ahead;
 mod follow;
+mod former_branch;
 mod hosted;
 mod hosting;
 mod in_doubt;
 pub mod leader_isolation;
 mod opening;
 pub(crate) mod origin;
+mod partition_settings;
 mod proposals;
 mod read;
 mod removal;
@@ -36,8 +38,9 @@ pub(crate) use divergence::TailStatus;
 pub(crate) use follow::{
     FetchGenerations, FetchOutcome, FetchPosition, FetchedData, NextFetch, RejectedFetch,
 };
-pub use hosted::{HostedPartition, PartitionSettings, PartitionState};
+pub use hosted::{HostedPartition, PartitionState};
 pub use in_doubt::{InDoubtTransaction, MarkerPosition};
+pub use partition_settings::PartitionSettings;
 pub(crate) use proposals::Proposals;
 pub use read::{ConsumerOptions, ReadFailure, ReadOutcome, ReadRequest, Reader};
 pub(crate) use removal::RemovedLogs;

@@ -150,6 +150,13 @@ impl HostedPartition {
         })
     }
 
+    /// Rejects the batches that are being verified, as the marker would if it were written.
+    pub fn skip_marker(&self, marker: &Marker) {
+        self.lock()
+            .verifications
+            .end_transaction(marker.producer_id, marker.producer_epoch);
+    }
+
     /// Appends a transaction marker. As with `acks=all`, `waiter` waits until the marker is
     /// committed.
     pub fn append_marker(

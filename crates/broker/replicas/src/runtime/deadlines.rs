@@ -71,6 +71,7 @@ impl TimerEvent {
                 | Task::Timeline
                 | Task::Forward
                 | Task::Creation
+                | Task::OffsetFetches
                 | Task::LeaderQueries,
             ) => false,
             Self::DeletedLogs
@@ -152,6 +153,8 @@ pub enum Task {
     Tiering,
     /// Checks for hanging transactions.
     Transactions,
+    /// Retries the OffsetFetch requests that wait for leaders.
+    OffsetFetches,
     /// Asks the coordinators about the transactions whose markers may be lost.
     TransactionOutcomes,
     /// Handles coordinator timeouts, and continues loading coordinator partitions.

@@ -45,7 +45,20 @@ pub(crate) fn branch_records(
         let partition = image.partition(key.0, key.1).filter(|it| {
             it.leader == broker && it.awaits_branch() && it.branch_epoch() == branch.epoch
         })?;
-        partition.replacement_record(key, |it| it.branch = branch)
+        let (previous, parent) = (partition.branch, branch.parent_epoch);
+        let parent_branch_epoch = if parent >= previous.epoch {
+            previous.epoch
+        } else if (previous.parent_branch_epoch..=previous.parent_epoch).contains(&parent) {
+            previous.parent_branch_epoch
+        } else {
+            parent
+        };
+        partition.replacement_record(key, |it| {
+            it.branch = LogBranch {
+                parent_branch_epoch,
+                ..branch
+            }
+        })
     });
     records.collect()
 }

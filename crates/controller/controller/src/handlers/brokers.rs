@@ -285,7 +285,12 @@ impl Decide for BrokerHeartbeatRequest {
                     let key = (it.topic_id, PartitionIndex(it.partition_index));
                     (
                         key,
-                        LogBranch::from_raw(it.epoch, it.parent_epoch, it.start_offset),
+                        LogBranch::from_raw(
+                            it.epoch,
+                            it.parent_epoch,
+                            it.start_offset,
+                            it.parent_epoch,
+                        ),
                     )
                 })
                 .collect(),

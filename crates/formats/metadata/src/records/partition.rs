@@ -43,6 +43,8 @@ pub struct PartitionRecord {
     pub branch_parent_epoch: i32,
     /// `BranchStartOffset`, int64, versions 0+, tag 18524.
     pub branch_start_offset: i64,
+    /// `ParentBranchEpoch`, int32, versions 0+, tag 18525.
+    pub parent_branch_epoch: i32,
 }
 
 impl Default for PartitionRecord {
@@ -67,6 +69,7 @@ impl Default for PartitionRecord {
             branch_epoch: 0,
             branch_parent_epoch: 0,
             branch_start_offset: 0,
+            parent_branch_epoch: 0,
         }
     }
 }
@@ -112,6 +115,9 @@ impl Struct for PartitionRecord {
                 }
                 18524 => {
                     value.branch_start_offset = reader.i64("PartitionRecord.BranchStartOffset")?
+                }
+                18525 => {
+                    value.parent_branch_epoch = reader.i32("PartitionRecord.ParentBranchEpoch")?
                 }
                 _ => tags.skip(reader)?,
             }
@@ -200,6 +206,11 @@ impl Struct for PartitionRecord {
         if self.branch_start_offset != 0 {
             let start = writer.begin_tag(&count, 18524);
             writer.i64(self.branch_start_offset);
+            writer.end_tag(start);
+        }
+        if self.parent_branch_epoch != 0 {
+            let start = writer.begin_tag(&count, 18525);
+            writer.i32(self.parent_branch_epoch);
             writer.end_tag(start);
         }
 

@@ -277,6 +277,7 @@ impl ImageBuilder {
                 record.branch_epoch,
                 record.branch_parent_epoch,
                 record.branch_start_offset,
+                record.parent_branch_epoch,
             ),
             last_rewind: Rewind {
                 epoch: LeaderEpoch(record.rewind_epoch),

@@ -5,10 +5,12 @@
 //! has put it at risk. It must then be set aside. A cluster that looks healthy accepts writes, and
 //! returns all those records.
 
+mod branches;
 mod disks;
 mod groups;
 mod health;
 mod mounts;
+mod transactions;
 
 use environment_sim::{Crash, DiskCopy};
 use scenarios::{Fixture, Layout, TOPIC, TOPIC_RESOURCE, broker_id, member_index, seeds};

@@ -100,6 +100,7 @@ fn write_history(committed: &CommittedOffset, value: &mut OffsetCommitValue) {
             branch_epoch: log.branch.epoch.0,
             parent_epoch: log.branch.parent_epoch.0,
             start_offset: log.branch.start_offset.0,
+            parent_branch_epoch: log.branch.parent_branch_epoch.0,
         }));
     }
 }
@@ -110,7 +111,12 @@ fn read_history(value: &OffsetCommitValue) -> OffsetHistory {
         branch,
     };
     let mut all = value.branch_offsets.iter().map(|it| {
-        let branch = LogBranch::from_raw(it.branch_epoch, it.parent_epoch, it.start_offset);
+        let branch = LogBranch::from_raw(
+            it.branch_epoch,
+            it.parent_epoch,
+            it.start_offset,
+            it.parent_branch_epoch,
+        );
         (
             Offset(it.offset),
             version(it.partition_leader_epoch, branch),

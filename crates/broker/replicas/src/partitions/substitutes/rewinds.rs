@@ -26,8 +26,7 @@ impl Substitutes {
         {
             let end = read_log_end(&mut hosted.lock().log);
             if end.is_ok_and(|(epoch, end)| {
-                (LeaderEpoch(0)..branch.epoch).contains(&epoch)
-                    && (epoch > branch.parent_epoch || end > branch.start_offset)
+                epoch >= LeaderEpoch(0) && branch.divergence(epoch, end).is_some()
             }) {
                 let key = (hosted.topic_id, hosted.name.partition);
                 locked(&self.state)

@@ -373,6 +373,7 @@ pub(crate) fn encode_partition_extras(partition: &PartitionRegistration) -> Byte
         extras["branch_epoch"] = partition.branch.epoch.0.into();
         extras["branch_parent_epoch"] = partition.branch.parent_epoch.0.into();
         extras["branch_start_offset"] = partition.branch.start_offset.0.into();
+        extras["parent_branch_epoch"] = partition.branch.parent_branch_epoch.0.into();
     }
     json_bytes(&extras)
 }
@@ -410,6 +411,7 @@ pub(crate) fn read_partition_extras(data: &[u8]) -> ParseResult<PartitionExtras>
                 integer_field(&object, "branch_epoch")?,
                 integer_field(&object, "branch_parent_epoch")?,
                 integer_field(&object, "branch_start_offset")?,
+                integer_field(&object, "parent_branch_epoch")?,
             ),
             false => LogBranch::default(),
         },

@@ -444,6 +444,7 @@ fn partition_record(
         branch_epoch: extras.branch.epoch.0,
         branch_parent_epoch: extras.branch.parent_epoch.0,
         branch_start_offset: extras.branch.start_offset.0,
+        parent_branch_epoch: extras.branch.parent_branch_epoch.0,
     }
 }
 

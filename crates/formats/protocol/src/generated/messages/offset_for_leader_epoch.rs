@@ -270,6 +270,8 @@ pub mod response {
         pub partition: i32,
         /// `LeaderEpoch`, int32, versions 1+, default -1, ignorable.
         pub leader_epoch: i32,
+        /// `LogStartOffset`, int64, versions 4+, tag 18519, ignorable.
+        pub log_start_offset: i64,
         /// `EndOffset`, int64, versions 0+, default -1.
         pub end_offset: i64,
     }
@@ -280,6 +282,7 @@ pub mod response {
                 error_code: 0,
                 partition: 0,
                 leader_epoch: -1,
+                log_start_offset: 0,
                 end_offset: -1,
             }
         }
@@ -293,7 +296,17 @@ pub mod response {
             value.partition = reader.i32("EpochEndOffset.Partition")?;
             value.leader_epoch = reader.i32("EpochEndOffset.LeaderEpoch")?;
             value.end_offset = reader.i64("EpochEndOffset.EndOffset")?;
-            reader.skip_tags_if(flexible, "EpochEndOffset")?;
+            if flexible {
+                let mut tags = reader.tags("EpochEndOffset")?;
+                while let Some(tag) = tags.next(reader)? {
+                    match tag {
+                        18519 => {
+                            value.log_start_offset = reader.i64("EpochEndOffset.LogStartOffset")?
+                        }
+                        _ => tags.skip(reader)?,
+                    }
+                }
+            }
             Ok(value)
         }
 
@@ -303,7 +316,14 @@ pub mod response {
             writer.i32(self.partition);
             writer.i32(self.leader_epoch);
             writer.i64(self.end_offset);
-            writer.empty_tags_if(flexible);
+            if flexible {
+                let count = writer.begin_tags();
+                if self.log_start_offset != 0 {
+                    let start = writer.begin_tag(&count, 18519);
+                    writer.i64(self.log_start_offset);
+                    writer.end_tag(start);
+                }
+            }
             Ok(())
         }
     }
