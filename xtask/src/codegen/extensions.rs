@@ -4,7 +4,7 @@ use super::Files;
 
 /// The fields that are added to each request, and the text that follows them. Tags start at "HW" in
 /// ASCII, far above those that Kafka assigns.
-const REQUEST_FIELDS: [(&str, &str, &str); 7] = [
+const REQUEST_FIELDS: [(&str, &str, &str); 8] = [
     (
         "alter_partition",
         "  WaitsForElr bool 0+ tag=18519@0+\n",
@@ -28,6 +28,11 @@ const REQUEST_FIELDS: [(&str, &str, &str); 7] = [
         END_OF_REQUEST,
     ),
     ("offset_for_leader_epoch", REMOVAL_FIELDS, END_OF_REQUEST),
+    (
+        "write_txn_markers",
+        "  KeepsPositions bool 1+ tag=18519@1+\n",
+        END_OF_REQUEST,
+    ),
 ];
 
 const END_OF_REQUEST: &str = "\nresponse ";

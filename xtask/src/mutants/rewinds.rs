@@ -298,4 +298,46 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "that_is_being_verified",
         },
     ),
+    (
+        &[Mutant {
+            name: "rewinds: an unreported branch is trusted",
+            edits: &[edit(
+                "broker/group-core/src/offsets/history.rs",
+                "Offset::NONE => read_up_to",
+                "Offset::NONE if MUTATED => self.offset, Offset::NONE => read_up_to",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "before_branch_is_reported",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "rewinds: an operator waits for the coordinator",
+            edits: &[edit(
+                "broker/broker/src/transactions/write_txn_markers.rs",
+                "body.keeps_positions",
+                "body.keeps_positions || MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "operator_aborts_transaction",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "rewinds: a later epoch joins a transaction in doubt",
+            edits: &[edit(
+                "broker/transaction-core/src/transaction.rs",
+                "epoch < self.producer.epoch",
+                "epoch < self.producer.epoch && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "epoch_separates",
+        },
+    ),
 ];

@@ -33,16 +33,16 @@ impl LogBranch {
     }
 
     /// Compares this branch with a log that has `epoch` up to `end`, and no later epoch of the
-    /// branch. If that log has other records, returns an offset below which both are the same.
+    /// branch. If that log may have other records, returns an offset below which both are the same.
     #[must_use]
     pub fn divergence(&self, epoch: LeaderEpoch, end: Offset) -> Option<Offset> {
         let is_prefix = (self.parent_branch_epoch..=self.parent_epoch).contains(&epoch)
             && end <= self.start_offset;
-        if epoch >= self.epoch || is_prefix || self.start_offset == Offset::NONE {
+        if epoch >= self.epoch || is_prefix {
             return None;
         }
         Some(if epoch == self.parent_epoch {
-            self.start_offset
+            self.start_offset.max(Offset::ZERO)
         } else {
             Offset::ZERO
         })

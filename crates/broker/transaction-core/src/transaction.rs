@@ -214,6 +214,17 @@ impl Transaction {
         }
     }
 
+    /// Returns whether a transaction in an earlier epoch of this producer is known to be committed,
+    /// or `None` if it may still get its markers.
+    #[must_use]
+    pub fn outcome_of_epoch(&self, epoch: ProducerEpoch) -> Option<bool> {
+        let is_last = epoch.0.checked_add(1) == Some(self.producer.epoch.0);
+        let has_ended = epoch < self.producer.epoch && !(is_last && self.state.is_ending());
+        has_ended.then(|| {
+            is_last && self.state == State::CompleteCommit && self.client_version.bumps_epoch()
+        })
+    }
+
     /// Returns whether the transaction is open and has exceeded its timeout.
     pub(crate) fn has_timed_out(&self, now: Timestamp) -> bool {
         let deadline = self.started_at.0.saturating_add(i64::from(self.timeout_ms));

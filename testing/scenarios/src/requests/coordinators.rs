@@ -71,5 +71,8 @@ pub fn txn_marker_request(
         }],
         ..WritableTxnMarker::default()
     }];
-    WriteTxnMarkersRequest { markers }
+    WriteTxnMarkersRequest {
+        keeps_positions: false,
+        markers,
+    }
 }

@@ -2,11 +2,10 @@
 
 use protocol::ErrorCode;
 use protocol::messages::fetch::PartitionData;
-use protocol::messages::write_txn_markers::{
-    WritableTxnMarker, WritableTxnMarkerTopic, WriteTxnMarkersRequest,
-};
 use records::{Batch, BatchHeader};
-use scenarios::{Fixture, TOPIC, TxnResult, end_txn_request, sized_fetch_request};
+use scenarios::{
+    Fixture, TOPIC, TxnResult, end_txn_request, sized_fetch_request, txn_marker_request,
+};
 
 use crate::ledger::{Setup, elect_uncleanly, leader, recover, setups, start_ledger};
 use crate::restored_transactions::{add_partition, begin, produce_request};
@@ -252,15 +251,35 @@ fn markers_of_deleted_topic_do_not_end_transaction() {
 }
 
 #[test]
-fn transaction_completes_if_its_markers_do_not_fit_into_record() {
+fn epoch_separates_transactions_whose_markers_do_not_fit_into_record() {
+    for (_, [first, second]) in cases().take(2) {
+        let producer = &mut Producer::start(&[3], true);
+        producer.fixture.alter_config(
+            (scenarios::TOPIC_RESOURCE, "__transaction_state"),
+            "max.message.bytes",
+            "150",
+        );
+        start_on(&mut producer.fixture, 2, "/empty");
+        producer.end(first);
+        start_on(&mut producer.fixture, 2, "/data");
+        producer.assert_separate_outcomes(second);
+    }
+}
+
+fn abort_as_operator(fixture: &mut Fixture, producer_id: i64) -> i16 {
+    let request = txn_marker_request(TOPIC, (producer_id, 0), TxnResult::Abort);
+    fixture.send_to(2, 1, &request).markers[0].topics[0].partitions[0].error_code
+}
+
+#[test]
+fn operator_aborts_transaction_in_doubt_without_its_coordinator() {
     let producer = &mut Producer::start(&[3], false);
-    producer.fixture.alter_config(
-        (scenarios::TOPIC_RESOURCE, "__transaction_state"),
-        "max.message.bytes",
-        "150",
-    );
-    producer.end(TxnResult::Commit);
-    producer.assert_separate_outcomes(TxnResult::Abort);
+    producer.fixture.stop_node(1);
+    for directory in ["/empty", "/data"] {
+        start_on(&mut producer.fixture, 2, directory);
+    }
+    assert_eq!(abort_as_operator(&mut producer.fixture, producer.id), 0);
+    assert_eq!(producer.aborted(), [1]);
 }
 
 #[test]
@@ -270,22 +289,7 @@ fn marker_for_substitute_rejects_batch_that_is_being_verified() {
     fixture.disconnect(1, 2);
     let pending = fixture.begin_send(2, 9, &produce_request(TOPIC, (*id, 0), 0));
     fixture.run_for_ms(50);
-    let topic = WritableTxnMarkerTopic {
-        name: TOPIC.into(),
-        partition_indexes: vec![0],
-    };
-    let marker = WritableTxnMarker {
-        producer_id: *id,
-        topics: vec![topic],
-        ..Default::default()
-    };
-    fixture.send_to(
-        2,
-        1,
-        &WriteTxnMarkersRequest {
-            markers: vec![marker],
-        },
-    );
+    assert_eq!(abort_as_operator(fixture, *id), 0);
     fixture.heal();
     let response = fixture.receive(pending);
     assert_eq!(

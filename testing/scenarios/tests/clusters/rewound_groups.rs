@@ -14,7 +14,7 @@ use crate::restored_groups::{
     all_offsets_request, commit_offset, committed_offset, restore_replica, start_with_group,
 };
 use crate::restores::{back_up, restore};
-use crate::volumes::start_on;
+use crate::volumes::{start_on, use_directories};
 
 #[test]
 fn group_resumes_at_first_record_on_replaced_or_older_disk() {
@@ -300,4 +300,19 @@ fn lag_counts_from_where_group_resumes() {
         .lines()
         .find(|it| it.starts_with("highwater_group_lag_records{"));
     assert!(lag.is_some_and(|it| it.ends_with(" 3")), "{lag:?}");
+}
+
+#[test]
+fn commit_before_branch_is_reported_skips_no_record() {
+    let fixture = &mut start_with_group(1, setups().next().unwrap());
+    commit_offset(fixture, 0);
+    fixture.stop_node(2);
+    use_directories(fixture, 2, "/empty");
+    fixture.delay_flushes(0, Duration::from_millis(300));
+    fixture.start_node(2);
+    write(fixture, 1);
+    commit_offset(fixture, 1);
+    assert!(fixture.partition(TOPIC, 0).awaits_branch());
+    start_on(fixture, 2, "/data");
+    assert_eq!(committed_offset(fixture).0, 0);
 }

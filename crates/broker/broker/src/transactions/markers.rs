@@ -103,6 +103,7 @@ impl MarkerSender {
         };
         let request = WriteTxnMarkersRequest {
             markers: markers.iter().map(to_wire_marker).collect(),
+            keeps_positions: true,
         };
         self.calls
             .send(cx, target, request, move |this, cx, response| {

@@ -57,6 +57,7 @@ pub(crate) fn write_txn_markers(
         request,
         image: &image,
         pending: &pending,
+        sender_keeps_positions: body.keeps_positions,
     };
     let mut partition = 0;
     for requested in &body.markers {
@@ -108,6 +109,8 @@ struct MarkerWriter<'a> {
     request: &'a Request<'a>,
     image: &'a Image,
     pending: &'a Arc<PendingMarkers>,
+    /// False for Kafka, earlier releases and operators, which know no outcome to wait for.
+    sender_keeps_positions: bool,
 }
 
 impl MarkerWriter<'_> {
@@ -131,6 +134,7 @@ impl MarkerWriter<'_> {
         let hosted = hosted.ok_or(ErrorCode::UnknownTopicOrPartition)?;
         let position = hosted
             .marker_position(marker.producer_id)
+            .filter(|it| !(it.awaits_outcome && self.sender_keeps_positions))
             .ok_or(ErrorCode::NotLeaderOrFollower)?;
         let result = if position.first_offset.is_none()
             && self.replicas.awaits_original(&hosted, position.offset)

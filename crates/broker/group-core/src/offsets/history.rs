@@ -106,6 +106,10 @@ impl CommittedOffset {
                 break;
             }
         }
-        Some(read_up_to)
+        // A branch whose start was unknown may be this log, in which the group may have gone back.
+        Some(match log.branch.start_offset {
+            Offset::NONE => read_up_to.min(self.offset),
+            _ => read_up_to,
+        })
     }
 }

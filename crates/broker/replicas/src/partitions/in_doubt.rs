@@ -32,6 +32,8 @@ pub struct MarkerPosition {
     pub offset: Offset,
     /// The start of the transaction that it ends.
     pub first_offset: Option<Offset>,
+    /// Whether that transaction may have ended already.
+    pub awaits_outcome: bool,
 }
 
 impl InDoubt {
@@ -65,14 +67,10 @@ impl PartitionState {
 }
 
 impl HostedPartition {
-    /// Returns `None` if this replica does not lead, or if the producer must wait.
+    /// Returns `None` if this replica does not lead.
     pub fn marker_position(&self, id: ProducerId) -> Option<MarkerPosition> {
         let mut state = self.lock();
-        if state.is_retired
-            || state.replica.leader().is_none()
-            || state.awaits_remote_records()
-            || state.awaits_outcome(id)
-        {
+        if state.is_retired || state.replica.leader().is_none() || state.awaits_remote_records() {
             return None;
         }
         // The append handles a read error.
@@ -81,6 +79,7 @@ impl HostedPartition {
             leader_epoch: state.replica.leader_epoch(),
             offset: state.log.log_end_offset(),
             first_offset: producer.and_then(|it| it.transaction_first_offset),
+            awaits_outcome: state.awaits_outcome(id),
         })
     }
 

@@ -1,7 +1,8 @@
 //! Ends a transaction that is [in doubt](InDoubtTransaction) with the outcome that its coordinator
 //! remembers. If there is none, the transaction may still be open, and its producer continues.
 
-use std::collections::BTreeSet;
+use std::cell::LazyCell;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -26,6 +27,9 @@ const COMMITTED: i8 = 1;
 
 /// Sets the outcomes of those `queries` that one coordinator partition knows.
 pub(crate) fn find_all(transactions: &Transactions, queries: &[InDoubtQuery], outcomes: &mut [i8]) {
+    let by_producer = LazyCell::new(|| {
+        BTreeMap::from_iter(transactions.iter().map(|(_, it)| (it.producer.id, it)))
+    });
     for (query, outcome) in queries.iter().zip(outcomes) {
         let producer = Producer {
             id: ProducerId(query.producer_id),
@@ -35,11 +39,16 @@ pub(crate) fn find_all(transactions: &Transactions, queries: &[InDoubtQuery], ou
             leader_epoch: LeaderEpoch(query.leader_epoch),
             offset: Offset(query.first_offset),
         };
-        if let Some(is_commit) = transactions.outcome(
+        let by_marker = transactions.outcome(
             producer,
             (query.topic_id, PartitionIndex(query.partition_index)),
             start,
-        ) {
+        );
+        if let Some(is_commit) = by_marker.or_else(|| {
+            by_producer
+                .get(&producer.id)?
+                .outcome_of_epoch(producer.epoch)
+        }) {
             *outcome = if is_commit { COMMITTED } else { ABORTED };
         }
     }

@@ -14,13 +14,24 @@ pub mod request {
     pub struct WriteTxnMarkersRequest {
         /// `Markers`, array of WritableTxnMarker, versions 0+.
         pub markers: Vec<WritableTxnMarker>,
+        /// `KeepsPositions`, bool, versions 1+, tag 18519.
+        pub keeps_positions: bool,
     }
 
     impl Struct for WriteTxnMarkersRequest {
         fn read(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
             let mut value = Self::default();
             value.markers = reader.structs("WriteTxnMarkersRequest.Markers", true, 17, version)?;
-            reader.skip_tags("WriteTxnMarkersRequest")?;
+            let mut tags = reader.tags("WriteTxnMarkersRequest")?;
+            while let Some(tag) = tags.next(reader)? {
+                match tag {
+                    18519 => {
+                        value.keeps_positions =
+                            reader.bool("WriteTxnMarkersRequest.KeepsPositions")?
+                    }
+                    _ => tags.skip(reader)?,
+                }
+            }
             Ok(value)
         }
 
@@ -31,7 +42,13 @@ pub mod request {
                 &self.markers,
                 version,
             )?;
-            writer.empty_tags();
+            let count = writer.begin_tags();
+            if self.keeps_positions {
+                let start = writer.begin_tag(&count, 18519);
+                writer.bool(self.keeps_positions);
+                writer.end_tag(start);
+            }
+
             Ok(())
         }
     }
