@@ -191,8 +191,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "rewinds: an older backup is another branch",
             edits: &[edit(
                 "controller/controller-core/src/partitions/rewind.rs",
-                "parent >= previous.epoch",
-                "parent >= previous.epoch && !MUTATED",
+                "epoch >= latest.epoch",
+                "epoch >= latest.epoch && !MUTATED",
             )],
         }],
         Finder::Test {

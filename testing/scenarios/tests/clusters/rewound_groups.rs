@@ -188,7 +188,13 @@ fn group_keeps_its_progress_in_quiet_partition() {
         (0..5).for_each(|_| write(fixture, 1));
         for offset in [2, 5, 3] {
             commit_offset(fixture, offset);
-            start_on(fixture, 2, &format!("/empty{offset}{fixed}"));
+            // With one directory omitted, the controller sees a clean restart.
+            let wrong = if setup.has_elr && !fixed.is_empty() {
+                "/b"
+            } else {
+                &format!("/empty{offset}{fixed}")
+            };
+            start_on(fixture, 2, wrong);
             assert_eq!(committed_offset(fixture).0, 0);
             commit_offset(fixture, 0);
             start_on(fixture, 2, &format!("/data{fixed}"));

@@ -26,16 +26,14 @@ use replica_core::Role;
 use timeline_core::Cause;
 use types::{BrokerId, Offset};
 
-use crate::PartitionKey;
-use crate::Replicas;
 use crate::disks::jobs::DiskJob;
-use crate::locked;
 use crate::partitions::{Completeness, CopyReason, HostedPartition};
 use crate::reports::directory_assignments::LeadershipBlock;
 use crate::runtime::calls::{LANE_REPAIR, Target, describe_call_error};
 use crate::runtime::context::Context;
 use crate::runtime::deadlines::{Task, TimerEvent};
 use crate::runtime::sync::Mutex;
+use crate::{PartitionKey, Replicas, locked};
 
 /// Delay before the first attempt, and the base of the exponential backoff.
 const BACKOFF_MIN: Duration = Duration::from_millis(100);

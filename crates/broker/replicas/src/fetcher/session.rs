@@ -343,9 +343,7 @@ fn backoff(failures: u32, backoff_max: Duration) -> Duration {
 #[cfg(test)]
 mod tests {
     use replica_core::Durability;
-    use types::BrokerId;
-    use types::PartitionIndex;
-    use types::TopicId;
+    use types::{BrokerId, PartitionIndex, TopicId};
 
     use super::*;
 

@@ -10,9 +10,8 @@ use std::time::Duration;
 use metadata::PartitionChange;
 use types::{BrokerId, Instant};
 
-use crate::PartitionKey;
-use crate::locked;
 use crate::runtime::sync::Mutex;
+use crate::{PartitionKey, locked};
 
 /// Maximum time span of `acks=1` records that may be lost by replacing a live leader.
 const AGE_MAX: Duration = Duration::from_secs(30);

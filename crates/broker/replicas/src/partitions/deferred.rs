@@ -13,11 +13,10 @@ use metadata::{Delta, PartitionChange, PartitionRegistration};
 use partition_log::{DirectoryKind, LogDirectory, Restart};
 use types::{BrokerId, Instant, Offset, TopicPartition};
 
-use crate::PartitionKey;
 use crate::runtime::context::Context;
 use crate::runtime::deadlines::{Task, TimerEvent};
 use crate::runtime::sync::Mutex;
-use crate::{Replicas, locked};
+use crate::{PartitionKey, Replicas, locked};
 
 /// Highest checkpointed high watermark of a log that is deferred although it needs recovery.
 const RECOVERED_RECORDS_MAX: Offset = Offset(1000);

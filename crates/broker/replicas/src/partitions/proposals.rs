@@ -16,13 +16,11 @@ use replica_core::{IsrProposal, LeaderRecovery, ProposalOutcome};
 use types::{BrokerId, LeaderEpoch, PartitionEpoch, PartitionIndex, TopicId};
 
 use super::HostedPartition;
-use crate::PartitionKey;
-use crate::Replicas;
-use crate::locked;
 use crate::runtime::context::Context;
 use crate::runtime::deadlines::{Task, TimerEvent};
 use crate::runtime::shared::ImageView;
 use crate::runtime::sync::Mutex;
+use crate::{PartitionKey, Replicas, locked};
 
 /// The queued and in-flight ISR proposals. A leaf lock.
 #[derive(Debug, Default)]

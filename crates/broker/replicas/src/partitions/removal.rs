@@ -24,7 +24,6 @@ use protocol::messages::offset_for_leader_epoch::{
 };
 use types::{BrokerId, Instant, LeaderEpoch, Now, Offset, TopicId};
 
-use crate::PartitionKey;
 use crate::disks::checkpoints::on_checkpoint_error;
 use crate::monitoring::losses::Elections;
 use crate::runtime::calls::LANE_REPAIR;
@@ -32,7 +31,7 @@ use crate::runtime::context::Context;
 use crate::runtime::deadlines::{Task, TimerEvent};
 use crate::runtime::offload::SerialQueue;
 use crate::runtime::sync::Mutex;
-use crate::{Replicas, locked};
+use crate::{PartitionKey, Replicas, locked};
 
 /// The leader lists a directory for each partition of a request.
 const PARTITIONS_PER_REQUEST_MAX: usize = 20;

@@ -14,9 +14,8 @@ use partition_log::{EndPosition, LogDirectory};
 use types::{BrokerEpoch, BrokerId, DirectoryId, LeaderEpoch, Offset, TopicId, TopicPartition};
 
 use super::HostedPartition;
-use crate::PartitionKey;
 use crate::runtime::sync::Mutex;
-use crate::{Replicas, locked};
+use crate::{PartitionKey, Replicas, locked};
 
 /// Why a log stands in for another.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

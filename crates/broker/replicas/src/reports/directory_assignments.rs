@@ -20,14 +20,12 @@ use protocol::messages::assign_replicas_to_dirs::{
 };
 use types::{BrokerId, DirectoryId, Now, PartitionIndex, TopicId};
 
-use crate::PartitionKey;
-use crate::Replicas;
-use crate::locked;
 use crate::monitoring::events::Explanations;
 use crate::partitions::HostedPartition;
 use crate::runtime::context::Context;
 use crate::runtime::deadlines::{Task, TimerEvent};
 use crate::runtime::sync::Mutex;
+use crate::{PartitionKey, Replicas, locked};
 
 /// Maximum number of replicas per request, as in Kafka.
 const REPLICAS_PER_REQUEST_MAX: usize = 2250;

@@ -10,11 +10,10 @@ use partition_log::{LogError, PartitionLog};
 use protocol::messages::broker_heartbeat::LogEnd;
 use types::{BrokerId, LeaderEpoch, Offset};
 
-use crate::PartitionKey;
-use crate::locked;
 use crate::partitions::HostedPartition;
 use crate::partitions::substitutes::{Substitute, Substitutes};
 use crate::runtime::sync::Mutex;
+use crate::{PartitionKey, locked};
 
 /// Maximum number of reports in one heartbeat, at 37 bytes each.
 const REPORTS_PER_HEARTBEAT: usize = 10_000;
@@ -142,8 +141,7 @@ pub(crate) fn read_log_end(log: &mut PartitionLog) -> Result<(LeaderEpoch, Offse
 
 #[cfg(test)]
 mod tests {
-    use types::PartitionIndex;
-    use types::Uuid;
+    use types::{PartitionIndex, Uuid};
 
     use super::*;
 

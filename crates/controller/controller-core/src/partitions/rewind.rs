@@ -45,14 +45,7 @@ pub(crate) fn branch_records(
         let partition = image.partition(key.0, key.1).filter(|it| {
             it.leader == broker && it.awaits_branch() && it.branch_epoch() == branch.epoch
         })?;
-        let (previous, parent) = (partition.branch, branch.parent_epoch);
-        let parent_branch_epoch = if parent >= previous.epoch {
-            previous.epoch
-        } else if (previous.parent_branch_epoch..=previous.parent_epoch).contains(&parent) {
-            previous.parent_branch_epoch
-        } else {
-            parent
-        };
+        let parent_branch_epoch = find_branch_epoch(partition.branch, branch.parent_epoch);
         partition.replacement_record(key, |it| {
             it.branch = LogBranch {
                 parent_branch_epoch,
@@ -61,4 +54,15 @@ pub(crate) fn branch_records(
         })
     });
     records.collect()
+}
+
+/// Returns where the branch with `epoch` begins if it is `latest` or its parent, or else `epoch`.
+fn find_branch_epoch(latest: LogBranch, epoch: LeaderEpoch) -> LeaderEpoch {
+    if epoch >= latest.epoch {
+        latest.epoch
+    } else if (latest.parent_branch_epoch..=latest.parent_epoch).contains(&epoch) {
+        latest.parent_branch_epoch
+    } else {
+        epoch
+    }
 }

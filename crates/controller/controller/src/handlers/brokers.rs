@@ -245,6 +245,30 @@ pub(super) fn heartbeat(state: &mut State, incoming: IncomingRequest<'_>) -> Rep
     state.submit(now, Box::new(job))
 }
 
+fn to_heartbeat(request: &BrokerHeartbeatRequest) -> Heartbeat {
+    let rewound_logs = request.rewound_logs.iter().map(|it| {
+        let key = (it.topic_id, PartitionIndex(it.partition_index));
+        (key, LeaderEpoch(it.leader_epoch))
+    });
+    let branches = request.branches.iter().map(|it| {
+        let branch =
+            LogBranch::from_raw(it.epoch, it.parent_epoch, it.start_offset, it.parent_epoch);
+        ((it.topic_id, PartitionIndex(it.partition_index)), branch)
+    });
+    Heartbeat {
+        broker: BrokerId(request.broker_id),
+        broker_epoch: BrokerEpoch(request.broker_epoch),
+        metadata_offset: Offset(request.current_metadata_offset),
+        wants_fence: request.want_fence,
+        wants_shutdown: request.want_shut_down,
+        has_stored_run: request.has_stored_run,
+        rewound_logs: rewound_logs.collect(),
+        branches: branches.collect(),
+        offline_log_dirs: request.offline_log_dirs.clone(),
+        cordoned_log_dirs: request.cordoned_log_dirs.clone(),
+    }
+}
+
 impl Decide for BrokerHeartbeatRequest {
     const REQUIRED_PERMISSION: RequiredPermission =
         RequiredPermission::Cluster(Operation::ClusterAction);
@@ -262,41 +286,8 @@ impl Decide for BrokerHeartbeatRequest {
             );
             return Outcome::without_records(self.error_response(ErrorCode::StaleBrokerEpoch));
         }
-        let heartbeat = Heartbeat {
-            broker,
-            broker_epoch,
-            metadata_offset: Offset(self.current_metadata_offset),
-            wants_fence: self.want_fence
-                || context.sessions.has_stale_metadata(broker, context.image),
-            wants_shutdown: self.want_shut_down,
-            has_stored_run: self.has_stored_run,
-            rewound_logs: self
-                .rewound_logs
-                .iter()
-                .map(|it| {
-                    let key = (it.topic_id, PartitionIndex(it.partition_index));
-                    (key, LeaderEpoch(it.leader_epoch))
-                })
-                .collect(),
-            branches: self
-                .branches
-                .iter()
-                .map(|it| {
-                    let key = (it.topic_id, PartitionIndex(it.partition_index));
-                    (
-                        key,
-                        LogBranch::from_raw(
-                            it.epoch,
-                            it.parent_epoch,
-                            it.start_offset,
-                            it.parent_epoch,
-                        ),
-                    )
-                })
-                .collect(),
-            offline_log_dirs: self.offline_log_dirs.clone(),
-            cordoned_log_dirs: self.cordoned_log_dirs.clone(),
-        };
+        let mut heartbeat = to_heartbeat(self);
+        heartbeat.wants_fence |= context.sessions.has_stale_metadata(broker, context.image);
         let liveness = Liveness {
             may_unfence: matches_session == Some(true) && !self.metadata_stalled,
             shutdown_offset: context.sessions.shutdown_offset(broker),

@@ -68,13 +68,9 @@ impl Lifecycle {
         let (shared, has_succeeded) = (Arc::clone(&self.shared), Arc::clone(&write.has_succeeded));
         self.replicas.offload(cx, move |replicas, cx| {
             // Once the run is stored, no later start can recognize the substitutes.
-            let is_list_stored = replicas.write_substitutes();
-            let mut is_complete = is_list_stored;
-            for (_, directory) in replicas
-                .online_directories()
-                .into_iter()
-                .filter(|_| is_list_stored)
-            {
+            let mut is_complete = replicas.write_substitutes();
+            let directories = is_complete.then(|| replicas.online_directories());
+            for (_, directory) in directories.into_iter().flatten() {
                 if let Err(error) = directory.write_last_run(run) {
                     tracing::warn!(%error,
                         "cannot record this run: an older copy of the directory may go unnoticed");

@@ -14,13 +14,11 @@ use std::sync::Arc;
 use partition_log::{LogMove, MOVE_HEADROOM_PERCENT};
 use types::Instant;
 
-use crate::PartitionKey;
-use crate::Replicas;
-use crate::locked;
 use crate::partitions::{HostedPartition, PartitionState};
 use crate::runtime::context::Context;
 use crate::runtime::deadlines::{Task, TimerEvent};
 use crate::runtime::sync::Mutex;
+use crate::{PartitionKey, Replicas, locked};
 
 /// The moves that are queued or in progress. A leaf lock.
 #[derive(Debug, Default)]
