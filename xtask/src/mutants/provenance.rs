@@ -296,8 +296,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "a committed offset outlasts the restore of its partition",
             edits: &[edit(
                 "broker/broker/src/groups/offset_limits.rs",
-                "offset != committed.offset",
-                "offset != committed.offset && !MUTATED",
+                "log.leader_epoch >= image.last_loss(partition)",
+                "log.leader_epoch >= image.last_loss(partition) || MUTATED",
             )],
         }],
         Finder::Test {

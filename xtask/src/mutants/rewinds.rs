@@ -247,8 +247,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "rewinds: a request does not wait for its limit",
             edits: &[edit(
                 "broker/broker/src/groups/offset_limits.rs",
-                "now < deadline",
-                "now < deadline && !MUTATED",
+                "now < requested_at + LOOKUP_TIMEOUT",
+                "now < requested_at + LOOKUP_TIMEOUT && !MUTATED",
             )],
         }],
         Finder::Test {
@@ -296,20 +296,6 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         Finder::Test {
             target: "clusters",
             name: "that_is_being_verified",
-        },
-    ),
-    (
-        &[Mutant {
-            name: "rewinds: an unreported branch is trusted",
-            edits: &[edit(
-                "broker/group-core/src/offsets/history.rs",
-                "Offset::NONE => read_up_to",
-                "Offset::NONE if MUTATED => self.offset, Offset::NONE => read_up_to",
-            )],
-        }],
-        Finder::Test {
-            target: "clusters",
-            name: "before_branch_is_reported",
         },
     ),
     (

@@ -152,6 +152,8 @@ fn group_returns_to_its_offset_in_original_log() {
         start_on(fixture, 2, "/data");
         write(fixture, 3);
         assert_eq!(committed_offset(fixture).0, original);
+        fixture.stop_node(2);
+        assert_eq!(committed_offset(fixture).0, original);
     }
 }
 
@@ -320,5 +322,43 @@ fn commit_before_branch_is_reported_skips_no_record() {
     commit_offset(fixture, 1);
     assert!(fixture.partition(TOPIC, 0).awaits_branch());
     start_on(fixture, 2, "/data");
+    assert_eq!(committed_offset(fixture).0, 0);
+}
+
+#[test]
+fn limit_follows_log_start_offset() {
+    let fixture = &mut start_with_group(1, setups().next().unwrap());
+    commit_offset(fixture, 3);
+    start_on(fixture, 2, "/empty");
+    (0..4).for_each(|_| write(fixture, 2));
+    assert_eq!(committed_offset(fixture).0, 0);
+    fixture.first_broker = 2;
+    assert_eq!(fixture.try_delete_records(TOPIC, 2), 0);
+    assert_eq!(committed_offset(fixture).0, 2);
+}
+
+#[test]
+fn reset_into_shared_records_survives_return_of_original_log() {
+    let fixture = &mut start_with_group(1, setups().next().unwrap());
+    let backups = [(); 2].map(|()| {
+        write(fixture, 1);
+        back_up(fixture, 2)
+    });
+    for (backup, offset) in backups.iter().zip([3, 1]) {
+        commit_offset(fixture, offset);
+        restore_replica(fixture, backup);
+        fixture.run_for_secs(5);
+    }
+    assert_eq!(committed_offset(fixture).0, 1);
+}
+
+#[test]
+fn repeated_commit_of_lost_position_stays_limited() {
+    let fixture = &mut start_with_group(1, setups().next().unwrap());
+    commit_offset(fixture, 1);
+    start_on(fixture, 2, "/empty");
+    let mut request = scenarios::offset_commit_request(scenarios::GROUP, TOPIC, 1);
+    request.topics[0].partitions[0].committed_leader_epoch = 0;
+    fixture.send_to(1, 8, &request);
     assert_eq!(committed_offset(fixture).0, 0);
 }

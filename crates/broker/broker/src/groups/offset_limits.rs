@@ -26,7 +26,9 @@ use replicas::runtime::calls::{CallIds, Calls};
 use replicas::runtime::context::Context;
 use replicas::runtime::shared::Shared;
 use replicas::runtime::sync::Mutex;
-use types::{BrokerId, Instant, LeaderEpoch, Now, Offset, PartitionIndex, Timestamp, TopicId};
+use types::{
+    BrokerId, Instant, LeaderEpoch, LogBranch, Now, Offset, PartitionIndex, Timestamp, TopicId,
+};
 
 use self::waiting::WaitingFetches;
 use crate::api::access::topic_without_acl_check;
@@ -44,14 +46,48 @@ pub(crate) struct OffsetLimits {
 }
 
 /// Where a group resumes after a possible loss.
-enum Limit {
-    Known(Offset),
-    Unknown {
-        /// The partition's leader epoch at the commit.
-        epoch: LeaderEpoch,
-        /// Whether a leader may still respond in time.
-        is_awaited: bool,
-    },
+struct Limit {
+    offset: Offset,
+    leader_epoch: LeaderEpoch,
+    /// Whether the leader may still give a better answer in time.
+    is_awaited: bool,
+}
+
+impl Limit {
+    fn at(committed: &CommittedOffset, offset: Offset) -> Self {
+        Self {
+            offset,
+            leader_epoch: if offset == committed.offset {
+                committed.leader_epoch
+            } else {
+                LeaderEpoch::NONE
+            },
+            is_awaited: false,
+        }
+    }
+
+    /// Returns an offset with the epoch by which a client can validate it. That does not reveal
+    /// another branch, so such an offset is compared with the start of the `latest` one.
+    fn without_leader(committed: &CommittedOffset, log: LogVersion, latest: LogBranch) -> Self {
+        let (mut offset, mut epoch, end) =
+            (committed.offset, log.leader_epoch, latest.start_offset);
+        if epoch < latest.epoch && log.branch.divergence(latest.parent_epoch, end).is_some() {
+            let estimate = committed.resume_offset(log, |requested| {
+                epoch = requested.min(latest.parent_epoch);
+                Some(EpochEnd {
+                    epoch,
+                    end,
+                    log_start: Offset::ZERO,
+                })
+            });
+            offset = estimate.unwrap_or(offset);
+        }
+        let mut limit = Self::at(committed, offset);
+        if limit.leader_epoch < LeaderEpoch(0) {
+            limit.leader_epoch = epoch;
+        }
+        limit
+    }
 }
 
 #[derive(Default)]
@@ -67,8 +103,10 @@ struct Lookup {
     /// The leader epoch for which `end` is valid. A later leader's log may be shorter.
     leader_epoch: LeaderEpoch,
     deadline: Instant,
-    is_pending: bool,
+    pending_since: Option<Instant>,
     end: Option<EpochEnd>,
+    /// When `end` was requested.
+    as_of: Instant,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -91,41 +129,23 @@ impl OffsetLimits {
 
     /// Limits the offsets in `fetched`, unless the group must wait for a lookup. Returns whether it
     /// has done so.
-    fn try_apply(&self, fetched: &mut [FetchedTopic], now: Instant, deadline: Instant) -> bool {
+    fn try_apply(&self, fetched: &mut [FetchedTopic], requested_at: Instant, now: Instant) -> bool {
         let (image, mut changes) = (self.shared.image.load(), Vec::new());
         for FetchedTopic { topic, partitions } in fetched {
             let topic = topic_without_acl_check(&image, topic.as_str());
             changes.extend(partitions.iter_mut().filter_map(|it| {
                 let committed = it.value.as_mut()?;
                 Some((
-                    self.limit(&image, topic?, it.partition, committed, now)?,
+                    self.limit(&image, (topic?, it.partition), committed, requested_at, now)?,
                     committed,
                 ))
             }));
         }
-        if now < deadline
-            && changes.iter().any(|(it, _)| {
-                matches!(
-                    it,
-                    Limit::Unknown {
-                        is_awaited: true,
-                        ..
-                    }
-                )
-            })
-        {
+        if now < requested_at + LOOKUP_TIMEOUT && changes.iter().any(|(it, _)| it.is_awaited) {
             return false;
         }
         for (limit, committed) in changes {
-            match limit {
-                Limit::Known(offset) if offset != committed.offset => {
-                    (committed.offset, committed.leader_epoch) = (offset, LeaderEpoch::NONE)
-                }
-                Limit::Unknown { epoch, .. } if committed.leader_epoch < LeaderEpoch(0) => {
-                    committed.leader_epoch = epoch
-                }
-                _ => {}
-            }
+            (committed.offset, committed.leader_epoch) = (limit.offset, limit.leader_epoch);
         }
         true
     }
@@ -145,8 +165,13 @@ impl OffsetLimits {
             if let Some(topic) = topic_without_acl_check(&image, progress.topic.as_str())
                 && let Some(committed) =
                     groups.committed_offset(group, &progress.topic, progress.partition)
-                && let Some(Limit::Known(offset)) =
-                    self.limit(&image, topic, progress.partition, committed, now.instant)
+                && let Some(Limit { offset, .. }) = self.limit(
+                    &image,
+                    (topic, progress.partition),
+                    committed,
+                    now.instant,
+                    now.instant,
+                )
             {
                 progress.offset = offset;
             }
@@ -226,8 +251,12 @@ impl OffsetLimits {
                 .get_mut(key)
                 .filter(|it| it.leader_epoch == *epoch)
             {
-                lookup.is_pending = false;
-                lookup.end = ends.get(&(key.topic, key.partition)).copied();
+                if let (Some(since), Some(end)) = (
+                    lookup.pending_since.take(),
+                    ends.get(&(key.topic, key.partition)),
+                ) {
+                    (lookup.end, lookup.as_of) = (Some(*end), since);
+                }
             }
         }
         !ends.is_empty()
@@ -237,33 +266,50 @@ impl OffsetLimits {
     fn limit(
         &self,
         image: &Image,
-        topic: &Topic,
-        index: PartitionIndex,
+        (topic, index): (&Topic, PartitionIndex),
         committed: &CommittedOffset,
+        requested_at: Instant,
         now: Instant,
     ) -> Option<Limit> {
         let partition = topic.partition(index)?;
         let log = committed
             .history
             .log
-            .or_else(|| estimate_log_version(image, partition, committed.commit_timestamp));
-        let log = log
-            .filter(|it| it.leader_epoch < image.last_loss(partition) || !partition.has_leader())?;
+            .or_else(|| estimate_log_version(image, partition, committed.commit_timestamp))?;
+        if !partition.has_leader() {
+            return Some(Limit::without_leader(committed, log, partition.branch));
+        }
+        if log.leader_epoch >= image.last_loss(partition) {
+            return None;
+        }
         let mut is_awaited = false;
-        let offset = committed.resume_offset(log, |epoch| {
-            let key = Key {
-                topic: topic.id,
-                partition: index,
-                epoch,
-            };
-            let lookup = partition
-                .has_leader()
-                .then(|| locked(&self.state).look_up(key, partition.leader_epoch, now))?;
-            is_awaited = now < lookup.deadline;
-            lookup.end
-        });
-        let epoch = log.leader_epoch;
-        Some(offset.map_or(Limit::Unknown { epoch, is_awaited }, Limit::Known))
+        let mut resume_as_of = |time| {
+            committed.resume_offset(log, |epoch| {
+                let key = Key {
+                    topic: topic.id,
+                    partition: index,
+                    epoch,
+                };
+                let lookup = locked(&self.state).look_up(key, partition.leader_epoch, time, now);
+                is_awaited |= lookup
+                    .end
+                    .map_or(now < lookup.deadline, |_| lookup.as_of < time);
+                lookup.end
+            })
+        };
+        let mut offset = resume_as_of(Instant(0));
+        if offset.is_some_and(|it| it != committed.offset) {
+            // The log start offset may have passed it since an earlier lookup.
+            offset = resume_as_of(requested_at);
+        }
+        let limit = match offset {
+            Some(offset) => Limit::at(committed, offset),
+            None => Limit::without_leader(committed, log, partition.branch),
+        };
+        Some(Limit {
+            is_awaited,
+            ..limit
+        })
     }
 }
 
@@ -286,12 +332,19 @@ fn estimate_log_version(
 }
 
 impl State {
-    /// Queues a lookup, unless it has a result or is pending.
-    fn look_up(&mut self, key: Key, leader_epoch: LeaderEpoch, now: Instant) -> Lookup {
+    /// Queues a lookup, unless it is pending or has a result that is no older than `as_of`.
+    fn look_up(
+        &mut self,
+        key: Key,
+        leader_epoch: LeaderEpoch,
+        as_of: Instant,
+        now: Instant,
+    ) -> Lookup {
         let new = Lookup {
             leader_epoch,
             deadline: now + LOOKUP_TIMEOUT,
-            is_pending: false,
+            pending_since: None,
+            as_of: now,
             end: None,
         };
         let lookup = self.lookups.entry(key).or_insert(new);
@@ -300,7 +353,8 @@ impl State {
         if lookup.leader_epoch < leader_epoch || has_expired {
             *lookup = new;
         }
-        if lookup.end.is_none() && !std::mem::replace(&mut lookup.is_pending, true) {
+        if (lookup.end.is_none() || lookup.as_of < as_of) && lookup.pending_since.is_none() {
+            lookup.pending_since = Some(now);
             self.queued.push((key, lookup.leader_epoch));
         }
         *lookup

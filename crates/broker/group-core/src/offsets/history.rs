@@ -6,7 +6,7 @@
 
 use types::{LeaderEpoch, LogBranch, Offset};
 
-use crate::CommittedOffset;
+use crate::{CommittedOffset, OffsetToCommit};
 
 /// The number of branches that an offset remembers, including its own.
 const BRANCHES_MAX: usize = 5;
@@ -53,7 +53,7 @@ impl OffsetHistory {
     pub(super) fn new(
         previous: Option<&CommittedOffset>,
         mut log: LogVersion,
-        client_epoch: LeaderEpoch,
+        commit: &OffsetToCommit,
         offset_count: usize,
     ) -> Self {
         let Some(earlier_max) = BRANCHES_MAX
@@ -62,11 +62,18 @@ impl OffsetHistory {
         else {
             return Self::default();
         };
+        // A consumer that has not noticed the new branch yet repeats its position in the old one.
+        if let Some(previous) = previous.filter(|it| it.offset == commit.offset)
+            && (LeaderEpoch(0)..log.branch.epoch).contains(&commit.leader_epoch)
+            && commit.offset > log.branch.start_offset
+        {
+            log = previous.history.log.unwrap_or(log);
+        }
         let previous_log = previous
             .and_then(|it| it.history.log)
             .unwrap_or(LogVersion::before(log.branch.epoch));
         // The client may know a leader before the coordinator does.
-        log.leader_epoch = log.leader_epoch.max(client_epoch);
+        log.leader_epoch = log.leader_epoch.max(commit.leader_epoch);
         let replaced = previous.filter(|_| previous_log.branch.epoch != log.branch.epoch);
         let older = previous
             .into_iter()
@@ -91,12 +98,17 @@ impl CommittedOffset {
         mut epoch_end: impl FnMut(LeaderEpoch) -> Option<EpochEnd>,
     ) -> Option<Offset> {
         let mut read_up_to = self.offset.min(Offset::ZERO);
+        let mut bound = Offset::MAX;
         let all = [(self.offset, log)]
             .into_iter()
             .chain(self.history.earlier.iter().copied());
         for (offset, log) in all {
             let found = epoch_end(log.leader_epoch)?;
             if let Some(divergence) = log.branch.divergence(found.epoch, found.end) {
+                // An offset below the branch may be in this log too, and the result of a reset.
+                if offset < log.branch.start_offset || log.branch.start_offset == Offset::NONE {
+                    bound = bound.min(offset.max(found.log_start));
+                }
                 read_up_to = read_up_to.max(offset.min(divergence)).max(found.log_start);
                 continue;
             }
@@ -106,10 +118,6 @@ impl CommittedOffset {
                 break;
             }
         }
-        // A branch whose start was unknown may be this log, in which the group may have gone back.
-        Some(match log.branch.start_offset {
-            Offset::NONE => read_up_to.min(self.offset),
-            _ => read_up_to,
-        })
+        Some(read_up_to.min(bound))
     }
 }

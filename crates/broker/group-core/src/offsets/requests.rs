@@ -99,7 +99,7 @@ impl Groups {
                     self.committed_offset(&request.group, &offset.topic, offset.partition);
                 let log = self.cluster.log_version(&offset.topic, offset.partition);
                 let history = log
-                    .map(|it| OffsetHistory::new(previous, it, offset.leader_epoch, count))
+                    .map(|it| OffsetHistory::new(previous, it, &offset, count))
                     .unwrap_or_default();
                 records.push(GroupRecord::Offset {
                     group: request.group.clone(),

@@ -10,7 +10,7 @@ use replicas::runtime::deadlines::{Task, TimerEvent};
 use replicas::runtime::return_address::ReturnAddress;
 use types::Instant;
 
-use super::{LOOKUP_TIMEOUT, OffsetLimits};
+use super::OffsetLimits;
 
 /// How soon a failed lookup is repeated.
 const RETRY_INTERVAL: Duration = Duration::from_millis(100);
@@ -25,7 +25,7 @@ pub(super) struct WaitingFetches {
 struct WaitingFetch {
     to: ReturnAddress,
     fetched: Vec<FetchedTopic>,
-    deadline: Instant,
+    requested_at: Instant,
     complete: Box<dyn FnOnce(Vec<FetchedTopic>) -> Option<OffsetFetchResponse> + Send>,
 }
 
@@ -38,14 +38,13 @@ impl OffsetLimits {
         now: Instant,
         complete: impl FnOnce(Vec<FetchedTopic>) -> Option<OffsetFetchResponse> + Send + 'static,
     ) -> Option<OffsetFetchResponse> {
-        let deadline = now + LOOKUP_TIMEOUT;
-        if self.try_apply(&mut fetched, now, deadline) {
+        if self.try_apply(&mut fetched, now, now) {
             return complete(fetched);
         }
         locked(&self.waiting).fetches.push(WaitingFetch {
             to,
             fetched,
-            deadline,
+            requested_at: now,
             complete: Box::new(complete),
         });
         None
@@ -54,7 +53,7 @@ impl OffsetLimits {
     pub(super) fn retry_fetches(&self, cx: &mut Context<'_>) {
         let fetches = std::mem::take(&mut locked(&self.waiting).fetches);
         for mut fetch in fetches {
-            if !self.try_apply(&mut fetch.fetched, cx.now.instant, fetch.deadline) {
+            if !self.try_apply(&mut fetch.fetched, fetch.requested_at, cx.now.instant) {
                 locked(&self.waiting).fetches.push(fetch);
             } else if let Some(response) = (fetch.complete)(fetch.fetched) {
                 fetch.to.send(&response, cx.out);
