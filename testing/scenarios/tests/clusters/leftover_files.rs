@@ -273,3 +273,24 @@ fn restore_hides_no_earlier_loss_and_counts_no_later_move() {
         "{report}"
     );
 }
+
+#[test]
+fn start_offset_of_substitute_does_not_apply_to_returning_log() {
+    let fixture = &mut start_sole_replica();
+    write(fixture, 1);
+    for directory in ["/right", "/wrong"] {
+        fixture.disk(1).create_dir_all(directory.as_ref()).unwrap();
+    }
+    restart_with(fixture, "/data", |it| move_log(it, 1, "/data", "/right"));
+    (0..2).for_each(|_| write(fixture, 2));
+    assert_eq!(fixture.try_delete_records(TOPIC, 1), 0);
+    // The substitute itself keeps it.
+    restart_with(fixture, "/data", |_| {});
+    assert_eq!(read_all(fixture, 1), [0; 0]);
+    restart_with(fixture, "/data", |it| {
+        move_log(it, 1, "/data", "/wrong");
+        move_log(it, 1, "/right", "/data");
+    });
+    write(fixture, 3);
+    assert_eq!(read_all(fixture, 1), [0, 1, 3]);
+}
