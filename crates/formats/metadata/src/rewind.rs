@@ -28,10 +28,11 @@ impl PartitionRegistration {
         self.branch.epoch < self.branch_epoch() && self.branch_epoch() <= self.leader_epoch
     }
 
-    /// Returns the branch of the current or last leader.
+    /// Returns the branch of the current or last leader. An unclean election counts only once its
+    /// branch is recorded, which the controllers of Kafka and earlier releases never do.
     #[must_use]
     pub fn current_branch(&self) -> LogBranch {
-        match self.awaits_branch() {
+        match self.awaits_branch() && self.branch.epoch < self.last_rewind.epoch {
             true => LogBranch {
                 epoch: self.branch_epoch(),
                 start_offset: Offset::NONE,
@@ -54,5 +55,23 @@ impl Image {
     #[must_use]
     pub fn last_loss(&self, partition: &PartitionRegistration) -> LeaderEpoch {
         partition.branch_epoch().max(self.last_rollback())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn unrecorded_branch_counts_only_after_rewind() {
+        let epoch = LeaderEpoch(3);
+        let mut partition = PartitionRegistration {
+            leader_epoch: epoch,
+            last_unclean_epoch: Some(epoch),
+            ..PartitionRegistration::default()
+        };
+        assert_eq!(partition.current_branch(), LogBranch::default());
+        partition.last_rewind.epoch = epoch;
+        assert_eq!(partition.current_branch().epoch, epoch);
     }
 }

@@ -260,11 +260,12 @@ fn group_does_not_resume_below_start_of_original_log() {
 #[test]
 fn running_consumer_goes_back_to_where_logs_differ() {
     let fixture = &mut start_with_group(1, setups().next().unwrap());
+    let older = back_up(fixture, 2);
     (0..4).for_each(|_| write(fixture, 1));
-    let epochs = ["/empty", "/data"].map(|directory| {
+    let epochs = [older, back_up(fixture, 2)].map(|backup| {
         let epoch = fixture.partition(TOPIC, 0).leader_epoch.0;
-        start_on(fixture, 2, directory);
-        write(fixture, 2);
+        restore_replica(fixture, &backup);
+        fixture.run_for_secs(3);
         epoch
     });
     let partitions = epochs.map(|leader_epoch| OffsetForLeaderPartition {
@@ -279,7 +280,7 @@ fn running_consumer_goes_back_to_where_logs_differ() {
         ..Default::default()
     };
     let results = fixture.send_to(2, 4, &request).topics.remove(0).partitions;
-    assert_eq!([results[0].end_offset, results[1].end_offset], [5, 0]);
+    assert_eq!([results[0].end_offset, results[1].end_offset], [5, 1]);
 }
 
 #[test]
@@ -353,12 +354,14 @@ fn reset_into_shared_records_survives_return_of_original_log() {
 }
 
 #[test]
-fn repeated_commit_of_lost_position_stays_limited() {
+fn late_commit_of_lost_position_is_limited_until_it_advances() {
     let fixture = &mut start_with_group(1, setups().next().unwrap());
-    commit_offset(fixture, 1);
+    commit_offset(fixture, 0);
     start_on(fixture, 2, "/empty");
-    let mut request = scenarios::offset_commit_request(scenarios::GROUP, TOPIC, 1);
-    request.topics[0].partitions[0].committed_leader_epoch = 0;
-    fixture.send_to(1, 8, &request);
-    assert_eq!(committed_offset(fixture).0, 0);
+    for (offset, expected) in [(1, 0), (1, 0), (2, 2), (2, 2)] {
+        let mut request = scenarios::offset_commit_request(scenarios::GROUP, TOPIC, offset);
+        request.topics[0].partitions[0].committed_leader_epoch = 0;
+        fixture.send_to(1, 8, &request);
+        assert_eq!(committed_offset(fixture).0, expected);
+    }
 }

@@ -26,9 +26,7 @@ use replicas::runtime::calls::{CallIds, Calls};
 use replicas::runtime::context::Context;
 use replicas::runtime::shared::Shared;
 use replicas::runtime::sync::Mutex;
-use types::{
-    BrokerId, Instant, LeaderEpoch, LogBranch, Now, Offset, PartitionIndex, Timestamp, TopicId,
-};
+use types::{BrokerId, Instant, LeaderEpoch, Now, Offset, PartitionIndex, Timestamp, TopicId};
 
 use self::waiting::WaitingFetches;
 use crate::api::access::topic_without_acl_check;
@@ -66,12 +64,20 @@ impl Limit {
         }
     }
 
-    /// Returns an offset with the epoch by which a client can validate it. That does not reveal
-    /// another branch, so such an offset is compared with the start of the `latest` one.
-    fn without_leader(committed: &CommittedOffset, log: LogVersion, latest: LogBranch) -> Self {
+    /// Compares an offset with the start of the latest branch, and returns it with the epoch by
+    /// which a client can validate it further.
+    fn without_leader(
+        committed: &CommittedOffset,
+        log: LogVersion,
+        partition: &PartitionRegistration,
+    ) -> Self {
+        let latest = partition.branch;
         let (mut offset, mut epoch, end) =
             (committed.offset, log.leader_epoch, latest.start_offset);
-        if epoch < latest.epoch && log.branch.divergence(latest.parent_epoch, end).is_some() {
+        // After a rewind, the leader may be down to get the log of this offset back.
+        let may_return = latest.epoch == partition.last_rewind.epoch
+            && log.branch.divergence(latest.parent_epoch, end).is_none();
+        if epoch < latest.epoch && !may_return {
             let estimate = committed.resume_offset(log, |requested| {
                 epoch = requested.min(latest.parent_epoch);
                 Some(EpochEnd {
@@ -250,13 +256,10 @@ impl OffsetLimits {
                 .lookups
                 .get_mut(key)
                 .filter(|it| it.leader_epoch == *epoch)
+                && let Some(since) = lookup.pending_since.take()
+                && let Some(end) = ends.get(&(key.topic, key.partition))
             {
-                if let (Some(since), Some(end)) = (
-                    lookup.pending_since.take(),
-                    ends.get(&(key.topic, key.partition)),
-                ) {
-                    (lookup.end, lookup.as_of) = (Some(*end), since);
-                }
+                (lookup.end, lookup.as_of) = (Some(*end), since);
             }
         }
         !ends.is_empty()
@@ -277,7 +280,7 @@ impl OffsetLimits {
             .log
             .or_else(|| estimate_log_version(image, partition, committed.commit_timestamp))?;
         if !partition.has_leader() {
-            return Some(Limit::without_leader(committed, log, partition.branch));
+            return Some(Limit::without_leader(committed, log, partition));
         }
         if log.leader_epoch >= image.last_loss(partition) {
             return None;
@@ -304,7 +307,7 @@ impl OffsetLimits {
         }
         let limit = match offset {
             Some(offset) => Limit::at(committed, offset),
-            None => Limit::without_leader(committed, log, partition.branch),
+            None => Limit::without_leader(committed, log, partition),
         };
         Some(Limit {
             is_awaited,

@@ -62,16 +62,24 @@ impl OffsetHistory {
         else {
             return Self::default();
         };
-        // A consumer that has not noticed the new branch yet repeats its position in the old one.
-        if let Some(previous) = previous.filter(|it| it.offset == commit.offset)
-            && (LeaderEpoch(0)..log.branch.epoch).contains(&commit.leader_epoch)
-            && commit.offset > log.branch.start_offset
-        {
-            log = previous.history.log.unwrap_or(log);
-        }
         let previous_log = previous
             .and_then(|it| it.history.log)
             .unwrap_or(LogVersion::before(log.branch.epoch));
+        // A consumer that has not noticed the new branch commits its position in the old one. One
+        // whose offset keeps advancing just does not update its epoch.
+        let before = LogVersion::before(log.branch.epoch).leader_epoch;
+        if (LeaderEpoch(0)..log.branch.epoch).contains(&commit.leader_epoch)
+            && commit.offset > log.branch.start_offset
+            && previous.is_none_or(|it| {
+                previous_log.leader_epoch < before
+                    || previous_log.leader_epoch == before && it.offset == commit.offset
+            })
+        {
+            log = LogVersion {
+                leader_epoch: before,
+                ..previous_log
+            };
+        }
         // The client may know a leader before the coordinator does.
         log.leader_epoch = log.leader_epoch.max(commit.leader_epoch);
         let replaced = previous.filter(|_| previous_log.branch.epoch != log.branch.epoch);

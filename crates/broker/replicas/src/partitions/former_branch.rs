@@ -26,12 +26,26 @@ impl PartitionState {
 
     /// Returns where `epoch` ends for a consumer. `found` is its end in this log.
     #[must_use]
-    pub fn epoch_end_for_consumer(&self, epoch: LeaderEpoch, found: EpochEnd) -> Offset {
+    pub fn epoch_end_for_consumer(&mut self, epoch: LeaderEpoch, found: EpochEnd) -> Offset {
         let former = self
             .former_branch
             .as_ref()
             .filter(|it| (it.branch.epoch..it.end_epoch).contains(&epoch));
-        let divergence = former.and_then(|it| it.branch.divergence(found.epoch, found.end_offset));
-        divergence.map_or(found.end_offset, |it| it.max(self.log.log_start_offset()))
+        let Some(branch) = former
+            .map(|it| it.branch)
+            .filter(|it| found.epoch < it.epoch)
+        else {
+            return found.end_offset;
+        };
+        let parent = self
+            .log
+            .end_of_epoch(branch.parent_epoch)
+            .ok()
+            .flatten()
+            .unwrap_or(found);
+        parent
+            .end_offset
+            .min(branch.start_offset)
+            .max(self.log.log_start_offset())
     }
 }
