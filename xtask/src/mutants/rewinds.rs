@@ -155,7 +155,7 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         }],
         Finder::Test {
             target: "clusters",
-            name: "in_quiet_partition",
+            name: "directory_that_is_put_back",
         },
     ),
     (

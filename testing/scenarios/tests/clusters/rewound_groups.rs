@@ -14,7 +14,7 @@ use crate::restored_groups::{
     all_offsets_request, commit_offset, committed_offset, restore_replica, start_with_group,
 };
 use crate::restores::{back_up, restore};
-use crate::volumes::{start_on, use_directories};
+use crate::volumes::{move_log, start_on, use_directories};
 
 #[test]
 fn group_resumes_at_first_record_on_replaced_or_older_disk() {
@@ -190,7 +190,6 @@ fn group_keeps_its_progress_in_quiet_partition() {
         (0..5).for_each(|_| write(fixture, 1));
         for offset in [2, 5, 3] {
             commit_offset(fixture, offset);
-            // With one directory omitted, the controller sees a clean restart.
             let wrong = if setup.has_elr && !fixed.is_empty() {
                 "/b"
             } else {
@@ -364,4 +363,25 @@ fn late_commit_of_lost_position_is_limited_until_it_advances() {
         fixture.send_to(1, 8, &request);
         assert_eq!(committed_offset(fixture).0, expected);
     }
+}
+
+#[test]
+fn group_follows_partition_directory_that_is_put_back() {
+    let fixture = &mut start_with_group(1, setups().next().unwrap());
+    commit_offset(fixture, 1);
+    fixture.stop_node(2);
+    fixture.disk(2).create_dir_all("/right".as_ref()).unwrap();
+    move_log(fixture, 2, "/data", "/right");
+    recover(fixture);
+    fixture.run_for_secs(10);
+    commit_offset(fixture, 0);
+    fixture.stop_node(2);
+    fixture
+        .disk(2)
+        .remove_dir_all(format!("/data/{TOPIC}-0").as_ref())
+        .unwrap();
+    move_log(fixture, 2, "/right", "/data");
+    recover(fixture);
+    fixture.run_for_secs(10);
+    assert_eq!(committed_offset(fixture).0, 1);
 }
