@@ -160,12 +160,14 @@ const STORED_MARKERS: &str = "  Markers []StoredMarker 1+ tag=18519@1+
     LeaderEpoch int32 1+
     Offset int64 1+
     FirstOffset int64 1+
+    FirstEpoch int32 1+
 ";
 
 const MARKER_POSITION: &str = "        TopicId uuid 1+ tag=18519@1+
         LeaderEpoch int32 1+ tag=18520@1+
         Offset int64 1+ tag=18521@1+
         FirstOffset int64 1+ tag=18522@1+
+        FirstEpoch int32 1+ tag=18523@1+
 ";
 
 const OUTCOME_QUERIES: &str = "  InDoubt []InDoubtQuery 0+ tag=18519@0+

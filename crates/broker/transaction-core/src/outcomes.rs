@@ -29,8 +29,8 @@ pub struct WrittenMarker {
     pub partition: PartitionKey,
     /// The end of the log just before the marker was appended.
     pub position: LogPosition,
-    /// Where the transaction began, or `NONE` if it had no records in that log.
-    pub first_offset: Offset,
+    /// Where the transaction began, or `position` if it had no records in that log.
+    pub first: LogPosition,
 }
 
 /// Consecutive markers with the same outcome.
@@ -96,15 +96,10 @@ impl Outcomes {
                     runs.remove(0);
                     markers.complete_from = None;
                 }
-                let offset = if marker.first_offset == Offset::NONE {
-                    last.offset
-                } else {
-                    marker.first_offset
-                };
                 runs.reserve_exact(1);
                 runs.push(Run {
                     is_commit,
-                    first: LogPosition { offset, ..last },
+                    first: marker.first,
                     last,
                 });
             }
@@ -171,7 +166,7 @@ mod tests {
         let marker = WrittenMarker {
             partition: PARTITION,
             position: at(5, offset + 1),
-            first_offset: Offset(offset),
+            first: at(5, offset),
         };
         outcomes.replay(None, &transaction, &[marker]);
         transaction.producer

@@ -4,7 +4,8 @@ use protocol::ErrorCode;
 use protocol::messages::fetch::PartitionData;
 use records::{Batch, BatchHeader};
 use scenarios::{
-    Fixture, TOPIC, TxnResult, end_txn_request, sized_fetch_request, txn_marker_request,
+    Fixture, SAFE_DOWNGRADE, TOPIC, TOPIC_RESOURCE, TxnResult, end_txn_request,
+    sized_fetch_request, txn_marker_request, update_feature_request,
 };
 
 use crate::ledger::{Setup, elect_uncleanly, leader, recover, setups, start_ledger};
@@ -255,7 +256,7 @@ fn epoch_separates_transactions_whose_markers_do_not_fit_into_record() {
     for (_, [first, second]) in cases().take(2) {
         let producer = &mut Producer::start(&[3], true);
         producer.fixture.alter_config(
-            (scenarios::TOPIC_RESOURCE, "__transaction_state"),
+            (TOPIC_RESOURCE, "__transaction_state"),
             "max.message.bytes",
             "150",
         );
@@ -296,4 +297,42 @@ fn marker_for_substitute_rejects_batch_that_is_being_verified() {
         response.responses[0].partition_responses[0].error_code,
         ErrorCode::InvalidTxnState.code()
     );
+}
+
+#[test]
+fn outcome_survives_restart_of_coordinator_in_transaction_version_0() {
+    for (_, [first, second]) in cases().take(2) {
+        let producer = &mut Producer::start(&[3], false);
+        let request = update_feature_request("transaction.version", 0, SAFE_DOWNGRADE);
+        assert_eq!(producer.fixture.send(1, &request).error_code, 0);
+        start_on(&mut producer.fixture, 2, "/empty");
+        producer.end(first);
+        start_on(&mut producer.fixture, 1, "/data");
+        start_on(&mut producer.fixture, 2, "/data");
+        producer.assert_separate_outcomes(second);
+    }
+}
+
+#[test]
+fn first_known_marker_commits_transaction_from_earlier_leader_epoch() {
+    let producer = &mut Producer::start(&[3, 4], false);
+    // As after compaction, the coordinator does not know the marker of the first transaction.
+    let state = (TOPIC_RESOURCE, "__transaction_state");
+    producer
+        .fixture
+        .alter_config(state, "max.message.bytes", "150");
+    producer.end(TxnResult::Commit);
+    producer
+        .fixture
+        .alter_config(state, "max.message.bytes", "1000");
+    producer.write();
+    producer.fixture.stop_node(3);
+    start_on(&mut producer.fixture, 2, "/data");
+    producer.end(TxnResult::Commit);
+    producer.fixture.stop_node(2);
+    producer.fixture.start_node(3);
+    producer.fixture.run_for_secs(10);
+    elect_uncleanly(&mut producer.fixture, 1);
+    producer.fixture.run_for_secs(5);
+    assert_eq!(producer.aborted(), [0; 0]);
 }

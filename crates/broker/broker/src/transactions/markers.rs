@@ -228,7 +228,10 @@ fn written_marker(result: &WritableTxnMarkerPartitionResult) -> Option<WrittenMa
             leader_epoch: LeaderEpoch(result.leader_epoch),
             offset: Offset(result.offset),
         },
-        first_offset: Offset(result.first_offset),
+        first: LogPosition {
+            leader_epoch: LeaderEpoch(result.first_epoch),
+            offset: Offset(result.first_offset),
+        },
     })
 }
 

@@ -11,7 +11,7 @@ use protocol::Message;
 use protocol::records::transaction::transaction_log::{
     PartitionsSchema, StoredMarker, TransactionLogKey, TransactionLogValue,
 };
-use protocol::records::{CoordinatorKey, decode_value, encode_key, encode_value};
+use protocol::records::{CoordinatorKey, encode_key, encode_value};
 use records::Compression;
 use replicas::runtime::shared::Shared;
 use settings::BrokerConfig;
@@ -60,12 +60,7 @@ impl StoredShard for Transactions {
         })?;
         let has_tags = record.version >= TransactionVersion::TAGGED_FIELDS;
         let value = record.value.as_ref();
-        let value = value.map(|value| {
-            encode_value(
-                &to_log_value(value, &record.markers, has_tags),
-                has_tags.into(),
-            )
-        });
+        let value = value.map(|value| encode_log_value(value, &record.markers, has_tags));
         Ok((key, value.transpose()?))
     }
 
@@ -75,7 +70,7 @@ impl StoredShard for Transactions {
             return Ok(None);
         }
         let key = TransactionLogKey::decode(&mut reader, 0)?;
-        let value = value.map(decode_value::<TransactionLogValue>).transpose()?;
+        let value = value.map(decode_log_value).transpose()?;
         let markers = value
             .iter()
             .flat_map(|it| &it.markers)
@@ -115,11 +110,42 @@ impl StoredShard for Transactions {
     }
 }
 
-fn to_log_value(
+/// Version 0 has no tagged fields, so its markers follow it as a second value, which Kafka ignores.
+fn encode_log_value(
     transaction: &Transaction,
     markers: &[WrittenMarker],
     has_tags: bool,
-) -> TransactionLogValue {
+) -> Result<Bytes, EncodeError> {
+    let value = to_log_value(transaction, has_tags);
+    let markers = Vec::from_iter(markers.iter().map(encode_marker));
+    if has_tags || markers.is_empty() {
+        return encode_value(&TransactionLogValue { markers, ..value }, has_tags.into());
+    }
+    let second = TransactionLogValue {
+        previous_producer_id: transaction.previous_producer_id.0,
+        markers,
+        ..TransactionLogValue::default()
+    };
+    Ok([encode_value(&value, 0)?, encode_value(&second, 1)?]
+        .concat()
+        .into())
+}
+
+fn decode_log_value(bytes: Bytes) -> Result<TransactionLogValue, DecodeError> {
+    let mut reader = Reader::trusting(bytes);
+    let mut next = || {
+        let version = reader.i16(TransactionLogValue::NAME)?;
+        TransactionLogValue::decode(&mut reader, version)
+    };
+    let mut value = next()?;
+    if let Ok(second) = next() {
+        value.markers = second.markers;
+        value.previous_producer_id = second.previous_producer_id;
+    }
+    Ok(value)
+}
+
+fn to_log_value(transaction: &Transaction, has_tags: bool) -> TransactionLogValue {
     let mut topics: Vec<PartitionsSchema> = Vec::new();
     for partition in &transaction.partitions {
         match topics.last_mut() {
@@ -149,7 +175,6 @@ fn to_log_value(
         previous_producer_id: transaction.previous_producer_id.0,
         next_producer_id: transaction.next_producer_id.0,
         client_transaction_version: transaction.client_version.0,
-        markers: markers.iter().map(encode_marker).collect(),
         ..value
     }
 }
@@ -160,7 +185,8 @@ fn encode_marker(marker: &WrittenMarker) -> StoredMarker {
         partition_index: marker.partition.1.0,
         leader_epoch: marker.position.leader_epoch.0,
         offset: marker.position.offset.0,
-        first_offset: marker.first_offset.0,
+        first_offset: marker.first.offset.0,
+        first_epoch: marker.first.leader_epoch.0,
     }
 }
 
@@ -171,7 +197,10 @@ fn decode_marker(marker: &StoredMarker) -> WrittenMarker {
             leader_epoch: LeaderEpoch(marker.leader_epoch),
             offset: Offset(marker.offset),
         },
-        first_offset: Offset(marker.first_offset),
+        first: LogPosition {
+            leader_epoch: LeaderEpoch(marker.first_epoch),
+            offset: Offset(marker.first_offset),
+        },
     }
 }
 
@@ -256,7 +285,7 @@ mod tests {
         let (_, value) = Transactions::encode(&record).expect("encodes");
         let value = value.expect("a value");
         assert_eq!(&value[..2], [0, 0]);
-        let value = decode_value::<TransactionLogValue>(value).expect("decodes");
+        let value = decode_log_value(value).expect("decodes");
         assert_eq!(value.client_transaction_version, 0);
     }
 

@@ -19,7 +19,7 @@ use replicas::runtime::context::Context;
 use replicas::runtime::deadlines::TimerEvent;
 use replicas::runtime::shared::{ImageView, Shared};
 use replicas::waiting::{MarkerResults, PendingMarkers, Slot, Waiter};
-use types::{Offset, PartitionIndex, ProducerEpoch, ProducerId};
+use types::{PartitionIndex, ProducerEpoch, ProducerId};
 
 use crate::api::access::{Operation, Resource, topic_without_acl_check};
 use crate::api::error_map;
@@ -136,7 +136,7 @@ impl MarkerWriter<'_> {
             .marker_position(marker.producer_id)
             .filter(|it| !(it.awaits_outcome && self.sender_keeps_positions))
             .ok_or(ErrorCode::NotLeaderOrFollower)?;
-        let result = if position.first_offset.is_none()
+        let result = if position.first.is_none()
             && self.replicas.awaits_original(&hosted, position.offset)
         {
             // After any write, the log would be preferred to its original.
@@ -148,13 +148,17 @@ impl MarkerWriter<'_> {
         } else {
             self.append(cx, marker, &hosted, slot)
         };
+        let (first_epoch, first_offset) = position
+            .first
+            .unwrap_or((position.leader_epoch, position.offset));
         let response = WritableTxnMarkerPartitionResult {
             partition_index: index.0,
             error_code: result.response.code(),
             topic_id: hosted.topic_id(),
             leader_epoch: position.leader_epoch.0,
             offset: position.offset.0,
-            first_offset: position.first_offset.unwrap_or(Offset::NONE).0,
+            first_offset: first_offset.0,
+            first_epoch: first_epoch.0,
         };
         self.pending
             .record_result(slot, response, result.is_waiting);

@@ -31,7 +31,7 @@ pub struct MarkerPosition {
     pub leader_epoch: LeaderEpoch,
     pub offset: Offset,
     /// The start of the transaction that it ends.
-    pub first_offset: Option<Offset>,
+    pub first: Option<(LeaderEpoch, Offset)>,
     /// Whether that transaction may have ended already.
     pub awaits_outcome: bool,
 }
@@ -75,10 +75,24 @@ impl HostedPartition {
         }
         // The append handles a read error.
         let producer = state.log.producers().ok().and_then(|all| all.get(id));
+        let leader_epoch = state.replica.leader_epoch();
+        let first = producer
+            .and_then(|it| it.transaction_first_offset)
+            .map(|offset| {
+                // The first records may be deleted.
+                let retained = offset.max(state.log.log_start_offset());
+                let epochs = state.log.epochs().ok();
+                (
+                    epochs
+                        .and_then(|it| it.epoch_for_offset(retained))
+                        .unwrap_or(leader_epoch),
+                    offset,
+                )
+            });
         Some(MarkerPosition {
-            leader_epoch: state.replica.leader_epoch(),
+            leader_epoch,
             offset: state.log.log_end_offset(),
-            first_offset: producer.and_then(|it| it.transaction_first_offset),
+            first,
             awaits_outcome: state.awaits_outcome(id),
         })
     }

@@ -239,6 +239,8 @@ pub mod response {
         pub offset: i64,
         /// `FirstOffset`, int64, versions 1+, tag 18522.
         pub first_offset: i64,
+        /// `FirstEpoch`, int32, versions 1+, tag 18523.
+        pub first_epoch: i32,
         /// `ErrorCode`, int16, versions 0+.
         pub error_code: i16,
     }
@@ -265,6 +267,10 @@ pub mod response {
                     18522 => {
                         value.first_offset =
                             reader.i64("WritableTxnMarkerPartitionResult.FirstOffset")?
+                    }
+                    18523 => {
+                        value.first_epoch =
+                            reader.i32("WritableTxnMarkerPartitionResult.FirstEpoch")?
                     }
                     _ => tags.skip(reader)?,
                 }
@@ -294,6 +300,11 @@ pub mod response {
             if self.first_offset != 0 {
                 let start = writer.begin_tag(&count, 18522);
                 writer.i64(self.first_offset);
+                writer.end_tag(start);
+            }
+            if self.first_epoch != 0 {
+                let start = writer.begin_tag(&count, 18523);
+                writer.i32(self.first_epoch);
                 writer.end_tag(start);
             }
 

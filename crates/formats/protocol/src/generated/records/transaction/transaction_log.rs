@@ -121,7 +121,7 @@ pub mod value {
                         }
                         18519 => {
                             value.markers =
-                                reader.structs("TransactionLogValue.Markers", true, 41, version)?
+                                reader.structs("TransactionLogValue.Markers", true, 45, version)?
                         }
                         2 => {
                             value.client_transaction_version =
@@ -240,6 +240,8 @@ pub mod value {
         pub offset: i64,
         /// `FirstOffset`, int64, versions 1+.
         pub first_offset: i64,
+        /// `FirstEpoch`, int32, versions 1+.
+        pub first_epoch: i32,
     }
 
     impl Struct for StoredMarker {
@@ -250,6 +252,7 @@ pub mod value {
             value.leader_epoch = reader.i32("StoredMarker.LeaderEpoch")?;
             value.offset = reader.i64("StoredMarker.Offset")?;
             value.first_offset = reader.i64("StoredMarker.FirstOffset")?;
+            value.first_epoch = reader.i32("StoredMarker.FirstEpoch")?;
             reader.skip_tags("StoredMarker")?;
             Ok(value)
         }
@@ -260,6 +263,7 @@ pub mod value {
             writer.i32(self.leader_epoch);
             writer.i64(self.offset);
             writer.i64(self.first_offset);
+            writer.i32(self.first_epoch);
             writer.empty_tags();
             Ok(())
         }
