@@ -16,8 +16,10 @@ pub(crate) fn divergence(
 ) -> Option<Offset> {
     let start_after = |epoch| current.iter().find(|it| it.0 > epoch).map(|it| it.1);
     let fork = first_lost_epoch(stored, writer_epoch, current).map(|index| {
-        let last_common = index.checked_sub(1).map(|it| stored[it].0);
-        let other_branch = last_common.and_then(start_after);
+        // Without a common epoch, the fork may be anywhere before the stored ones.
+        let other_branch = index
+            .checked_sub(1)
+            .map_or(Some(Offset::ZERO), |it| start_after(stored[it].0));
         stored[index].1.min(other_branch.unwrap_or(Offset::MAX))
     });
     start_after(writer_epoch).into_iter().chain(fork).min()
@@ -66,6 +68,11 @@ mod tests {
         let stored = [(0, 0), (3, 10), (4, 20)];
         assert_eq!(find(&stored, 4, &[(0, 0), (5, 110)]), Some(10));
         assert_eq!(find(&stored, 4, &[(0, 0), (1, 7), (5, 110)]), Some(7));
-        assert_eq!(find(&stored[1..], 4, &[(0, 0), (5, 110)]), Some(10));
+    }
+
+    #[test]
+    fn state_without_common_epoch_is_discarded() {
+        // Epoch 3 began in an empty log, whose first 20 records are deleted.
+        assert_eq!(find(&[(3, 20)], 3, &[(0, 0), (5, 60)]), Some(0));
     }
 }
