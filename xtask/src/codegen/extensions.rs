@@ -138,10 +138,11 @@ const STORED_LOG_EPOCHS: &str = "  LogEpochs []LogEpoch 0+ tag=18520@0+
 const PARTITION_FIELDS: &str = "  LastUncleanEpoch int32 0+ tag=18519@0+ default=-1
   RewindEpoch int32 0+ tag=18520@0+
   RewindTimestamp int64 0+ tag=18521@0+
-  BranchEpoch int32 0+ tag=18522@0+
-  BranchParentEpoch int32 0+ tag=18523@0+
-  BranchStartOffset int64 0+ tag=18524@0+
-  ParentBranchEpoch int32 0+ tag=18525@0+
+  Branches []RecordedBranch 0+ tag=18526@0+
+    Epoch int32 0+
+    ParentEpoch int32 0+
+    StartOffset int64 0+
+    Timestamp int64 0+
 ";
 
 const OFFSET_FIELDS: &str = "  partitionLeaderEpoch int32 4+ tag=18519@4+ default=-1 ignorable
@@ -151,7 +152,6 @@ const OFFSET_FIELDS: &str = "  partitionLeaderEpoch int32 4+ tag=18519@4+ defaul
     branchEpoch int32 4+
     parentEpoch int32 4+
     startOffset int64 4+
-    parentBranchEpoch int32 4+
 ";
 
 const STORED_MARKERS: &str = "  Markers []StoredMarker 1+ tag=18519@1+

@@ -373,8 +373,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "restore: a moved log forgets its compaction",
             edits: &[edit(
                 "storage/partition-log/src/compaction/mod.rs",
-                "self.has_cleaned_marker",
-                "self.has_cleaned_marker && !MUTATED",
+                "self.marked_cleaned_end.is_some()",
+                "self.marked_cleaned_end.is_some() && !MUTATED",
             )],
         }],
         Finder::Test {

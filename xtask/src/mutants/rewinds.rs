@@ -22,9 +22,9 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         &[Mutant {
             name: "rewinds: a group keeps its offset in the wrong log",
             edits: &[edit(
-                "broker/group-core/src/offsets/history.rs",
-                ".divergence(found.epoch, found.end)",
-                ".divergence(found.epoch, found.end).filter(|_| !MUTATED)",
+                "base/types/src/branch.rs",
+                "found >= branch.epoch",
+                "found >= branch.epoch || MUTATED",
             )],
         }],
         Finder::Test {
@@ -121,8 +121,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "rewinds: a marker is written to a substitute",
             edits: &[edit(
                 "broker/broker/src/transactions/write_txn_markers.rs",
-                "position.first_offset.is_none()",
-                "position.first_offset.is_none() && !MUTATED",
+                "position.first.is_none()",
+                "position.first.is_none() && !MUTATED",
             )],
         }],
         Finder::Test {
@@ -132,11 +132,11 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
     ),
     (
         &[Mutant {
-            name: "rewinds: a branch without records is another log",
+            name: "rewinds: a group forgets its offsets in earlier branches",
             edits: &[edit(
-                "base/types/src/branch.rs",
-                "end <= self.start_offset",
-                "end <= self.start_offset && !MUTATED",
+                "broker/group-core/src/offsets/history.rs",
+                "if read_up_to >= found.end",
+                "if MUTATED || read_up_to >= found.end",
             )],
         }],
         Finder::Test {
@@ -190,9 +190,9 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         &[Mutant {
             name: "rewinds: an older backup is another branch",
             edits: &[edit(
-                "controller/controller-core/src/partitions/rewind.rs",
-                "epoch >= latest.epoch",
-                "epoch >= latest.epoch && !MUTATED",
+                "base/types/src/branch.rs",
+                "recorded.and(self.find(epoch))",
+                "recorded.and(self.find(epoch)).filter(|_| !MUTATED)",
             )],
         }],
         Finder::Test {
@@ -205,8 +205,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "rewinds: an emptied log is the same branch",
             edits: &[edit(
                 "broker/group-core/src/offsets/history.rs",
-                "found.end > found.log_start",
-                "found.end > found.log_start || MUTATED",
+                "offset.max(found.log_start) < common_end",
+                "offset.max(if MUTATED { offset } else { found.log_start }) < common_end",
             )],
         }],
         Finder::Test {
@@ -232,9 +232,9 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         &[Mutant {
             name: "rewinds: a running consumer stays in another branch",
             edits: &[edit(
-                "broker/replicas/src/partitions/former_branch.rs",
-                "partition.awaits_branch()",
-                "partition.awaits_branch() && !MUTATED",
+                "broker/broker/src/records/offset_for_leader_epoch.rs",
+                "epoch >= partition.branch_epoch()",
+                "epoch >= partition.branch_epoch() || MUTATED",
             )],
         }],
         Finder::Test {
@@ -324,6 +324,118 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         Finder::Test {
             target: "clusters",
             name: "epoch_separates",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "rewinds: a transaction begins in the epoch of its marker",
+            edits: &[edit(
+                "broker/replicas/src/partitions/in_doubt.rs",
+                "it.epoch_for_offset(retained)",
+                "it.epoch_for_offset(retained).filter(|_| !MUTATED)",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "first_known_marker",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "rewinds: a returning log gets the checkpoints of its substitute",
+            edits: &[edit(
+                "storage/partition-log/src/former_branch.rs",
+                "end <= fork",
+                "end <= fork || MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "checkpoints_of_substitute",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "rewinds: a compacted log without its end is emptied",
+            edits: &[edit(
+                "storage/partition-log/src/truncation.rs",
+                "Offset::ZERO, now)",
+                "if MUTATED { self.cleaned_end() } else { Offset::ZERO }, now)",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "replaced_partition_directory",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "rewinds: a restored log keeps the cleaner's checkpoint",
+            edits: &[edit(
+                "storage/partition-log/src/compaction/mod.rs",
+                ".min(self.marked_cleaned_end)",
+                ".min(if MUTATED { cleaned } else { self.marked_cleaned_end })",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "replaced_partition_directory",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "rewinds: a log of a former branch stays in the ISR",
+            edits: &[edit(
+                "broker/replicas/src/partitions/origin.rs",
+                "partition.replicas.len() > 1",
+                "partition.replicas.len() > 1 && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "that_match_their_checkpoints",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "rewinds: deleted records count as corrupt",
+            edits: &[edit(
+                "storage/partition-log/src/open.rs",
+                "|| lacks_only_deleted_records",
+                "|| lacks_only_deleted_records && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "that_ends_below_log_start",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "rewinds: a follower keeps the start offset of another branch",
+            edits: &[edit(
+                "broker/replicas/src/partitions/follow.rs",
+                "if starts_over",
+                "if starts_over && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "deleted_in_another_branch",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "rewinds: an empty log keeps a corrupt range",
+            edits: &[edit(
+                "storage/partition-log/src/corruption.rs",
+                "range.offsets.start.max(start) < end",
+                "range.offsets.start.max(if MUTATED { Offset::ZERO } else { start }) < end",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "that_ends_below_log_start",
         },
     ),
 ];

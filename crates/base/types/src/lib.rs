@@ -14,7 +14,7 @@ mod partitioner;
 mod principal;
 mod time;
 
-pub use branch::LogBranch;
+pub use branch::{LogBranch, LogBranches, LogVersion};
 pub use epochs::{BrokerEpoch, ControllerEpoch, LeaderEpoch, PartitionEpoch};
 pub use escaping::{Escaping, is_unsafe_in_log};
 pub use ids::{

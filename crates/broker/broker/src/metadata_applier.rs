@@ -110,7 +110,7 @@ fn apply_metadata(broker: &Broker, cx: &mut Context<'_>, image: Image, delta: &D
     if has_controlled_shutdown(&image, delta) {
         broker.lifecycle.heartbeat_now(broker, cx);
     }
-    if image.is_active(shared.id) && broker.replicas.log_reports.has_new_reports() {
+    if image.is_active(shared.id) && broker.replicas.has_new_reports() {
         broker.lifecycle.heartbeat_now(broker, cx);
     }
 }

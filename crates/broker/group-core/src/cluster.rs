@@ -3,11 +3,11 @@
 use std::fmt::Debug;
 
 use assignor_core::TopicSpec;
-use types::{PartitionIndex, Timestamp, TopicId, TopicName};
+use types::{LogVersion, PartitionIndex, Timestamp, TopicId, TopicName};
 
 use crate::share::ShareSettings;
 use crate::streams::StreamsSettings;
-use crate::{GroupId, GroupTiming, LogVersion};
+use crate::{GroupId, GroupTiming};
 
 /// An immutable snapshot of the cluster's topics, group settings and features. Every method except
 /// [`ClusterView::topic_spec`] is called while the coordinator is locked, so it must be cheap.

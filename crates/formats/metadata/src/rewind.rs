@@ -1,7 +1,8 @@
 //! The leader epochs in which a partition may have lost committed records.
 
-use types::{LeaderEpoch, LogBranch, Offset, Timestamp};
+use types::{LeaderEpoch, LogBranch, Timestamp};
 
+use crate::records::partition::RecordedBranch;
 use crate::{Image, PartitionRegistration};
 
 /// The replacement of a partition's last complete log with an empty or older one. Unlike after a
@@ -11,6 +12,24 @@ pub struct Rewind {
     /// The first leader epoch of the new log, or 0 if there was no rewind.
     pub epoch: LeaderEpoch,
     pub time: Timestamp,
+}
+
+impl RecordedBranch {
+    pub(crate) fn from_entry((branch, time): (LogBranch, Timestamp)) -> Self {
+        Self {
+            epoch: branch.epoch.0,
+            parent_epoch: branch.parent_epoch.0,
+            start_offset: branch.start_offset.0,
+            timestamp: time.0,
+        }
+    }
+
+    pub(crate) fn to_entry(&self) -> (LogBranch, Timestamp) {
+        (
+            LogBranch::from_raw(self.epoch, self.parent_epoch, self.start_offset),
+            Timestamp(self.timestamp),
+        )
+    }
 }
 
 impl PartitionRegistration {
@@ -25,20 +44,21 @@ impl PartitionRegistration {
     /// Returns whether a branch has begun whose start no leader has reported yet.
     #[must_use]
     pub fn awaits_branch(&self) -> bool {
-        self.branch.epoch < self.branch_epoch() && self.branch_epoch() <= self.leader_epoch
+        self.branches.latest().epoch < self.branch_epoch()
+            && self.branch_epoch() <= self.leader_epoch
     }
 
     /// Returns the branch of the current or last leader. An unclean election counts only once its
-    /// branch is recorded, which the controllers of Kafka and earlier releases never do.
+    /// branch is recorded, which the controllers of Kafka and earlier releases never do. Until then, a
+    /// rewind is taken to have kept no records.
     #[must_use]
     pub fn current_branch(&self) -> LogBranch {
-        match self.awaits_branch() && self.branch.epoch < self.last_rewind.epoch {
+        match self.awaits_branch() && self.branches.latest().epoch < self.last_rewind.epoch {
             true => LogBranch {
                 epoch: self.branch_epoch(),
-                start_offset: Offset::NONE,
                 ..LogBranch::default()
             },
-            false => self.branch,
+            false => self.branches.latest(),
         }
     }
 

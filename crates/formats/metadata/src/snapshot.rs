@@ -7,6 +7,7 @@ use crate::image::brokers::{BrokerRegistration, ControllerRegistration};
 use crate::image::topics::{LeaderRecoveryState, PartitionRegistration};
 use crate::image::{Image, METADATA_VERSION};
 use crate::records::client_quota::EntityData;
+use crate::records::partition::RecordedBranch;
 use crate::records::register_broker::{BrokerEndpoint, BrokerFeature};
 use crate::records::register_controller::{ControllerEndpoint, ControllerFeature};
 use crate::records::{
@@ -219,10 +220,11 @@ impl PartitionRegistration {
             last_unclean_epoch: self.last_unclean_epoch.unwrap_or(LeaderEpoch::NONE).0,
             rewind_epoch: self.last_rewind.epoch.0,
             rewind_timestamp: self.last_rewind.time.0,
-            branch_epoch: self.branch.epoch.0,
-            branch_parent_epoch: self.branch.parent_epoch.0,
-            branch_start_offset: self.branch.start_offset.0,
-            parent_branch_epoch: self.branch.parent_branch_epoch.0,
+            branches: self
+                .branches
+                .iter()
+                .map(RecordedBranch::from_entry)
+                .collect(),
             last_known_elr: unless_empty(&self.last_known_eligible_leaders),
         }
     }

@@ -55,7 +55,7 @@ impl PartitionLog {
         let before = self.corrupt_ranges.clone();
         self.open_transaction_cache.clear();
         self.corrupt_ranges
-            .retain(|range| range.offsets.end > start && range.offsets.start < end);
+            .retain(|range| range.offsets.end > start && range.offsets.start.max(start) < end);
         for range in &mut self.corrupt_ranges {
             range.offsets.end = range.offsets.end.min(end);
             if range.bytes.is_empty() {

@@ -397,10 +397,10 @@ impl LogDirectory {
     /// unless it would have to follow a leader that may have other records.
     ///
     /// Fails on an I/O error, or if the files on disk are inconsistent.
-    pub fn open_log(
+    pub fn open_log<'a>(
         &self,
         partition: &TopicPartition,
-        expected: impl Into<ExpectedLog>,
+        expected: impl Into<ExpectedLog<'a>>,
         config: Arc<LogConfig>,
         now: Now,
     ) -> Result<(PartitionLog, Recovery), LogError> {

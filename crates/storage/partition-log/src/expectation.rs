@@ -5,7 +5,7 @@
 
 use std::ops::Range;
 
-use types::{Offset, TopicId};
+use types::{LogBranches, Offset, TopicId};
 
 use crate::directory::Restart;
 use crate::error::LogError;
@@ -13,11 +13,12 @@ use crate::log::{PartitionLog, Recovery};
 
 /// What the broker knows of a log before it opens it.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct ExpectedLog {
+pub struct ExpectedLog<'a> {
     /// `None` accepts a log of any topic.
     pub topic_id: Option<TopicId>,
     /// An offset that the log must reach, in addition to those in its directory's checkpoints.
     pub end_min: Offset,
+    pub branches: Option<&'a LogBranches>,
     /// Whether missing offsets at the end are removed. Otherwise they count as corrupt.
     pub truncates_missing_end: bool,
     /// Whether the log will be made to match that of another replica.
@@ -26,7 +27,7 @@ pub struct ExpectedLog {
     pub stray_percent_max: u32,
 }
 
-impl From<Option<TopicId>> for ExpectedLog {
+impl From<Option<TopicId>> for ExpectedLog<'_> {
     fn from(topic_id: Option<TopicId>) -> Self {
         Self {
             topic_id,
@@ -49,7 +50,7 @@ impl PartitionLog {
     /// at which the log must end.
     pub(crate) fn check_expectation(
         &mut self,
-        expected: ExpectedLog,
+        expected: ExpectedLog<'_>,
         recorded: RecordedEnd,
         recovery: &mut Recovery,
     ) -> Result<Offset, LogError> {

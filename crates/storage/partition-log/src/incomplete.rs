@@ -6,8 +6,7 @@ use types::{LeaderEpoch, Now, Offset};
 use crate::error::{IoContext as _, LogError, allow_shortage};
 use crate::log::PartitionLog;
 use crate::names::{
-    CLEANED_MARKER, INCOMPLETE_MARKER, LOST_FILES_MARKER, REMOTE_RECORDS_MARKER,
-    START_ADVANCED_MARKER,
+    INCOMPLETE_MARKER, LOST_FILES_MARKER, REMOTE_RECORDS_MARKER, START_ADVANCED_MARKER,
 };
 
 impl PartitionLog {
@@ -17,7 +16,6 @@ impl PartitionLog {
         self.is_incomplete = exists(INCOMPLETE_MARKER);
         self.has_lost_files = exists(LOST_FILES_MARKER);
         self.was_start_advanced = exists(START_ADVANCED_MARKER);
-        self.has_cleaned_marker = exists(CLEANED_MARKER);
         self.has_remote_marker = exists(REMOTE_RECORDS_MARKER);
         self.load_previous_segments(entries);
     }
@@ -115,13 +113,14 @@ impl PartitionLog {
         written.context(|| format!("writing {}", path.display()))
     }
 
-    /// Records in the log's own directory that it was cleaned. Otherwise its gaps would look like
-    /// lost records if the operator moves it or deletes the cleaner's checkpoint.
-    pub(crate) fn mark_if_cleaned(&mut self) -> Result<(), LogError> {
-        if self.exists && !self.has_cleaned_marker && self.was_cleaned() {
-            self.has_cleaned_marker = self.create_empty_marker(CLEANED_MARKER)?;
+    /// Renames an empty file, or creates it. Returns `false` after a shortage of resources.
+    pub(crate) fn move_empty_marker(&self, old: &str, new: &str) -> Result<bool, LogError> {
+        let (disk, old) = (self.files.disk(), self.files.path(old));
+        if !disk.exists(&old) {
+            return self.create_empty_marker(new);
         }
-        Ok(())
+        let renamed = disk.rename(&old, &self.files.path(new));
+        Ok(allow_shortage(renamed.context(|| format!("renaming {}", old.display())))?.is_some())
     }
 
     /// Creates an empty file without flushing it. Returns `false` after a shortage of resources.

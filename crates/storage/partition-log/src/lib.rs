@@ -36,6 +36,7 @@ mod file_cache;
 mod file_checks;
 mod files;
 mod flush;
+mod former_branch;
 mod incomplete;
 mod index;
 mod invariants;

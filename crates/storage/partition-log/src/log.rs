@@ -188,8 +188,8 @@ pub struct PartitionLog {
     pub(crate) is_rebuilt: bool,
     /// Whether the `log-start-advanced` marker file exists.
     pub(crate) was_start_advanced: bool,
-    /// Whether the `compacted` marker file exists.
-    pub(crate) has_cleaned_marker: bool,
+    /// The offset in the `compacted.OFFSET` marker.
+    pub(crate) marked_cleaned_end: Option<Offset>,
     /// Whether the `remote-records` marker file exists.
     pub(crate) has_remote_marker: bool,
     /// The offset in the name of the `.start` marker file, or zero if there is none.
@@ -455,7 +455,7 @@ impl PartitionLog {
             has_lost_files: false,
             is_rebuilt: false,
             was_start_advanced: false,
-            has_cleaned_marker: false,
+            marked_cleaned_end: None,
             has_remote_marker: false,
             marked_start: Offset::ZERO,
             segment_list_version: ListVersion::default(),

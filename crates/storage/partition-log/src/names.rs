@@ -73,8 +73,6 @@ pub(crate) const INCOMPLETE_MARKER: &str = "incomplete-copy";
 pub(crate) const START_ADVANCED_MARKER: &str = "log-start-advanced";
 /// Marks a log that has not been opened since an unclean shutdown.
 pub(crate) const NEEDS_RECOVERY_MARKER: &str = "needs-recovery";
-/// Marks a log in which compaction may have left gaps.
-pub(crate) const CLEANED_MARKER: &str = "compacted";
 /// Marker file that shows that the records before the first segment are in remote storage, even if
 /// the topic's settings no longer say so. Kafka ignores it.
 pub(crate) const REMOTE_RECORDS_MARKER: &str = "remote-records";

@@ -49,7 +49,7 @@ impl PartitionLog {
     pub(crate) fn open(
         environment: Arc<DirectoryState>,
         partition: &TopicPartition,
-        expected: ExpectedLog,
+        mut expected: ExpectedLog<'_>,
         config: Arc<LogConfig>,
         restart: Restart,
         now: Now,
@@ -67,6 +67,7 @@ impl PartitionLog {
                 ..Recovery::default()
             };
             log.check_expectation(expected, RecordedEnd::default(), &mut recovery)?;
+            log.reconcile_cleaned_end(&[])?;
             return Ok((log, recovery));
         };
         let marker = listing
@@ -76,6 +77,7 @@ impl PartitionLog {
         let needs_recovery = marker.is_some();
         let restart = marker.map_or(restart, |it| restart.after_postponement(it));
         let orphans = log.load_files(&mut listing, restart, now.wall)?;
+        expected.truncates_missing_end |= log.check_for_former_branch(expected.branches)?;
         let LoadedOffsets {
             mut recovery,
             recorded_end,
@@ -89,7 +91,6 @@ impl PartitionLog {
         // only after the loss is recorded.
         log.remove_orphans(&orphans)?;
         log.save_segment_list()?;
-        log.mark_if_cleaned()?;
         if needs_recovery {
             log.files.remove(NEEDS_RECOVERY_MARKER)?;
         }
@@ -101,8 +102,9 @@ impl PartitionLog {
         log.assert_invariants();
         log.publish_state(LogState::Open);
         if has_missing_suffix {
-            log.truncate_to(end.max(log.log_start), now)?;
+            log.truncate_missing_suffix(end, now)?;
         }
+        log.reconcile_cleaned_end(&listing.entries)?;
         recovery.corrupt_ranges = log.corrupt_ranges();
         Ok((log, recovery))
     }
@@ -117,6 +119,7 @@ impl PartitionLog {
         let entries = &listing.entries;
         self.exists = true;
         self.load_markers(entries);
+        self.load_cleaned_marker(entries)?;
         self.ensure_owner_marker(entries)?;
         self.flush_state.topic_id_unflushed = self.is_in_new_logs_file();
         let orphans = self.load_segments(entries, now);
@@ -141,7 +144,7 @@ impl PartitionLog {
         &mut self,
         listing: &DirectoryListing,
         restart: Restart,
-        expected: ExpectedLog,
+        expected: ExpectedLog<'_>,
         now: Now,
     ) -> Result<LoadedOffsets, LogError> {
         let set_aside = SetAsideOptions {
@@ -560,9 +563,11 @@ impl PartitionLog {
     }
 
     /// Restarts the log at its log start offset if that is above the log end offset. This happens
-    /// when a crash loses the tail of the log after records were deleted.
+    /// when a crash loses the tail of the log after records were deleted, or after a restore.
     fn reset_if_start_exceeds_end(&mut self, now: Now) -> Result<(), LogError> {
-        if self.log_start > self.log_end {
+        let lacks_only_deleted_records =
+            self.log_start_offset() == self.log_end && !self.corrupt_ranges.is_empty();
+        if self.log_start > self.log_end || lacks_only_deleted_records {
             let start = self.log_start;
             self.truncate_fully_and_start_at(start, now)?;
         }

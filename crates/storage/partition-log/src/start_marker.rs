@@ -4,10 +4,10 @@
 //! could not distinguish deleted segments from missing or remote ones. The marker is an empty file
 //! that is renamed before the segments in the same directory are, so it needs no flush.
 
-use environment::{Entry, OpenMode};
+use environment::Entry;
 use types::Offset;
 
-use crate::error::{IoContext as _, LogError, allow_shortage};
+use crate::error::LogError;
 use crate::log::PartitionLog;
 
 const SUFFIX: &str = ".start";
@@ -38,13 +38,7 @@ impl PartitionLog {
         if offset == self.marked_start || self.files.is_metadata_log() {
             return Ok(());
         }
-        let (disk, path) = (self.files.disk(), self.files.path(&marker_name(offset)));
-        let old = self.files.path(&marker_name(self.marked_start));
-        let moved = match disk.exists(&old) {
-            true => disk.rename(&old, &path),
-            false => disk.open(&path, OpenMode::Create).map(drop),
-        };
-        if allow_shortage(moved.context(|| format!("creating {}", path.display())))?.is_some() {
+        if self.move_empty_marker(&marker_name(self.marked_start), &marker_name(offset))? {
             self.marked_start = offset;
         }
         Ok(())

@@ -38,6 +38,25 @@ impl PartitionLog {
     /// A checkpointed recovery point above `offset` is lowered first (blocking). After an error the
     /// log may have been truncated anyway, so check its offsets.
     pub fn truncate_to(&mut self, offset: Offset, now: Now) -> Result<(), LogError> {
+        self.truncate_with_cleaned_end(offset, self.cleaned_end(), now)
+    }
+
+    /// Removes the offsets from `end` on, whose records are missing. The others stay even if they are
+    /// compacted, because there may be no leader to fetch them from.
+    pub(crate) fn truncate_missing_suffix(
+        &mut self,
+        end: Offset,
+        now: Now,
+    ) -> Result<(), LogError> {
+        self.truncate_with_cleaned_end(end.max(self.log_start), Offset::ZERO, now)
+    }
+
+    fn truncate_with_cleaned_end(
+        &mut self,
+        offset: Offset,
+        cleaned_end: Offset,
+        now: Now,
+    ) -> Result<(), LogError> {
         let start = self.log_start_offset();
         if offset >= self.log_end {
             let is_truncated = self.truncate_epochs(offset)?;
@@ -51,13 +70,13 @@ impl PartitionLog {
             // Remote segments cannot be truncated, so the state before them must be rebuilt.
             return self.truncate_fully_and_start_at(start.min(offset), now);
         }
-        if offset < self.cleaned_end() {
+        if offset < cleaned_end {
             // The truncated records may have superseded older ones that compaction has already
             // removed. To get those back, the whole log must be fetched again.
             return self.truncate_fully_and_start_at(start, now);
         }
         let plan = self.begin_truncation(offset)?;
-        if plan.end <= start || plan.end < self.cleaned_end() {
+        if plan.end <= start || plan.end < cleaned_end {
             return self.truncate_fully_and_start_at(start, now);
         }
         self.apply_truncation(plan)
@@ -317,8 +336,8 @@ impl PartitionLog {
         }
         if self.exists {
             self.lower_recovery_point(offset)?;
+            self.lower_cleaned_end(Offset::ZERO)?;
             let environment = &self.files.environment;
-            environment.lower_cleaner_offset(&self.files.partition, Offset::ZERO)?;
             environment.set_log_start(&self.files.partition, offset)?;
             self.remove_snapshots_from(Offset::ZERO)?;
             self.clear_epoch_checkpoint()?;

@@ -275,22 +275,34 @@ fn restore_hides_no_earlier_loss_and_counts_no_later_move() {
 }
 
 #[test]
-fn start_offset_of_substitute_does_not_apply_to_returning_log() {
-    let fixture = &mut start_sole_replica();
-    write(fixture, 1);
-    for directory in ["/right", "/wrong"] {
-        fixture.disk(1).create_dir_all(directory.as_ref()).unwrap();
+fn checkpoints_of_substitute_do_not_apply_to_returning_log() {
+    for (count, crashes) in [(2, false), (2, true), (5, false), (5, true)] {
+        let fixture = &mut start_sole_replica();
+        write(fixture, 1);
+        for directory in ["/right", "/wrong"] {
+            fixture.disk(1).create_dir_all(directory.as_ref()).unwrap();
+        }
+        restart_with(fixture, "/data", |it| move_log(it, 1, "/data", "/right"));
+        (0..count).for_each(|_| write(fixture, 2));
+        assert_eq!(fixture.try_delete_records(TOPIC, count - 1), 0);
+        fixture.run_for_secs(65);
+        let restart = |fixture: &mut Fixture, moves: &[(&str, &str)]| {
+            match crashes {
+                true => fixture.cluster.crash(1, environment_sim::Crash::Process),
+                false => fixture.stop_node(1),
+            }
+            moves
+                .iter()
+                .for_each(|(from, to)| move_log(fixture, 1, from, to));
+            fixture.start_node(1);
+            fixture.run_for_secs(30);
+        };
+        // The substitute itself keeps its start offset.
+        restart(fixture, &[]);
+        assert_eq!(read_all(fixture, 1), [0; 0]);
+        restart(fixture, &[("/data", "/wrong"), ("/right", "/data")]);
+        write(fixture, 3);
+        restart(fixture, &[]);
+        assert_eq!(read_all(fixture, 1), [0, 1, 3], "{count} {crashes}");
     }
-    restart_with(fixture, "/data", |it| move_log(it, 1, "/data", "/right"));
-    (0..2).for_each(|_| write(fixture, 2));
-    assert_eq!(fixture.try_delete_records(TOPIC, 1), 0);
-    // The substitute itself keeps it.
-    restart_with(fixture, "/data", |_| {});
-    assert_eq!(read_all(fixture, 1), [0; 0]);
-    restart_with(fixture, "/data", |it| {
-        move_log(it, 1, "/data", "/wrong");
-        move_log(it, 1, "/right", "/data");
-    });
-    write(fixture, 3);
-    assert_eq!(read_all(fixture, 1), [0, 1, 3]);
 }

@@ -20,6 +20,7 @@ mod dynamic_security;
 mod epoch_ahead;
 mod failover;
 mod follower_reads;
+mod former_branches;
 mod group_failover;
 mod groups;
 mod health;

@@ -100,13 +100,14 @@ fn group_resumes_at_first_record_after_power_failure() {
 
 #[test]
 fn group_resumes_at_first_record_after_unclean_election() {
-    for setup in setups() {
+    let commits = [commit_offset, commit_in_old_format];
+    for (setup, commit) in setups().flat_map(|setup| commits.map(|it| (setup, it))) {
         let fixture = &mut start_with_group(1, setup);
         fixture.reassign(TOPIC, &[3, 4]);
         fixture.run_for_secs(5);
         fixture.stop_node(3);
         write(fixture, 1);
-        commit_offset(fixture, 2);
+        commit(fixture, 2);
         fixture.stop_node(2);
         fixture.start_node(3);
         fixture.run_for_secs(10);
@@ -169,16 +170,25 @@ fn group_follows_rewind_that_metadata_has_lost() {
     assert_eq!(committed_offset(fixture).0, 0);
 }
 
-#[test]
-fn offset_in_old_format_is_dated_by_its_time() {
-    let fixture = &mut start_with_group(1, setups().next().unwrap());
+/// Commits with a retention time, whose record format has no tagged fields.
+fn commit_in_old_format(fixture: &mut Fixture, offset: i64) {
     commit_offset(fixture, 0);
-    let mut request = scenarios::offset_commit_request(scenarios::GROUP, TOPIC, 1);
+    let mut request = scenarios::offset_commit_request(scenarios::GROUP, TOPIC, offset);
     request.retention_time_ms = 3_600_000;
     fixture.send_to(1, 4, &request);
     start_on(fixture, 1, "/data");
+}
+
+#[test]
+fn offset_in_old_format_is_dated_by_its_time() {
+    let fixture = &mut start_with_group(1, setups().next().unwrap());
+    commit_in_old_format(fixture, 1);
     start_on(fixture, 2, "/empty");
     write(fixture, 2);
+    assert_eq!(committed_offset(fixture).0, 0);
+    commit_in_old_format(fixture, 1);
+    assert_eq!(committed_offset(fixture).0, 1);
+    start_on(fixture, 2, "/data");
     assert_eq!(committed_offset(fixture).0, 0);
 }
 
@@ -227,8 +237,8 @@ fn new_group_keeps_its_offset_in_backup_from_before_power_failures() {
     let fixture = &mut start_with_group(1, setups().next().unwrap());
     (0..3).for_each(|_| write(fixture, 1));
     let backup = back_up(fixture, 2);
-    write(fixture, 2);
-    for _ in 0..2 {
+    for _ in 0..3 {
+        write(fixture, 2);
         fixture.cluster.crash(2, Crash::Machine);
         recover(fixture);
         fixture.run_for_secs(5);
@@ -267,6 +277,7 @@ fn running_consumer_goes_back_to_where_logs_differ() {
         fixture.run_for_secs(3);
         epoch
     });
+    start_on(fixture, 2, "/data");
     let partitions = epochs.map(|leader_epoch| OffsetForLeaderPartition {
         leader_epoch,
         ..Default::default()

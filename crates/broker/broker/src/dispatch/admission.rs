@@ -44,7 +44,7 @@ impl Broker {
     /// Opens the next deferred logs, and serves the requests that were waiting for them.
     pub(crate) fn open_deferred_logs(&self, cx: &mut Context<'_>) {
         self.replicas.open_deferred_logs(cx);
-        if self.replicas.log_reports.has_new_reports() {
+        if self.replicas.has_new_reports() {
             self.lifecycle.heartbeat_now(self, cx);
         }
         self.serve_held_requests(cx);

@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use group_core::share::ShareSettings;
 use group_core::streams::StreamsSettings;
-use group_core::{ClusterView, GroupId, GroupTiming, LogVersion, TopicSpec};
+use group_core::{ClusterView, GroupId, GroupTiming, TopicSpec};
 use metadata::internal_topics::SHARE_GROUP_STATE;
 use metadata::{
     BrokerChange, BrokerRegistration, Delta, Image, PartitionRegistration, SortedMap, Topic,
@@ -17,7 +17,7 @@ use metadata::{
 };
 use settings::{BrokerConfig, EffectiveGroupConfig};
 use twox_hash::XxHash3_64;
-use types::{PartitionIndex, Timestamp, TopicId, TopicName};
+use types::{LogVersion, PartitionIndex, Timestamp, TopicId, TopicName};
 
 /// The first byte of a topic's hash input.
 const TOPIC_HASH_VERSION: u8 = 0;

@@ -4,6 +4,8 @@
 use std::sync::Arc;
 
 use environment::Reply;
+use metadata::{PartitionRegistration, Topic};
+use partition_log::PartitionLog;
 use protocol::ErrorCode;
 use protocol::messages::offset_for_leader_epoch::{
     EpochEndOffset, OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse,
@@ -13,7 +15,7 @@ use replicas::Replicas;
 use replicas::runtime::context::Context;
 use replicas::runtime::offload::QueueFull;
 use replicas::runtime::shared::Shared;
-use types::{LeaderEpoch, Offset, PartitionIndex, TopicId};
+use types::{LeaderEpoch, LogVersion, Offset, PartitionIndex, TopicId};
 
 use crate::api::access::{Operation, Resource, topic_without_acl_check};
 use crate::api::error_map;
@@ -45,7 +47,7 @@ pub(crate) fn offset_for_leader_epoch(
                 }
             };
             match resolved {
-                Ok(resolved) => end_of_epoch(replicas, resolved.id, requested, body.replica_id < 0),
+                Ok(resolved) => end_of_epoch(replicas, resolved, requested, body.replica_id < 0),
                 Err(error) => undefined_end_offset(requested, error),
             }
         });
@@ -120,15 +122,34 @@ fn may_replace_removed_log(
     Ok(own.is_none_or(|it| it == crc))
 }
 
+/// Returns where a consumer must resume that has read `epoch`, if that is in an earlier branch. A
+/// client detects a truncation only if its position is beyond the end of its epoch (KIP-320).
+fn find_common_end(
+    log: &mut PartitionLog,
+    partition: &PartitionRegistration,
+    epoch: LeaderEpoch,
+) -> Option<Offset> {
+    if epoch >= partition.branch_epoch() {
+        return None;
+    }
+    let end = partition
+        .branches
+        .common_end(LogVersion::at(epoch), |epoch| {
+            let found = log.end_of_epoch(epoch).ok()??;
+            Some((found.epoch, found.end_offset))
+        })?;
+    Some(end.max(log.log_start_offset()))
+}
+
 fn end_of_epoch(
     replicas: &Replicas,
-    topic: TopicId,
+    topic: &Topic,
     requested: &OffsetForLeaderPartition,
     is_consumer: bool,
 ) -> EpochEndOffset {
     let index = PartitionIndex(requested.partition);
-    let Some(hosted) = replicas.partitions.get(topic, index) else {
-        return undefined_end_offset(requested, replicas.not_hosted_error(topic, index));
+    let Some(hosted) = replicas.partitions.get(topic.id, index) else {
+        return undefined_end_offset(requested, replicas.not_hosted_error(topic.id, index));
     };
     let mut hosted = hosted.lock();
     if let Err(failure) = hosted.check_epoch(LeaderEpoch(requested.current_leader_epoch)) {
@@ -139,12 +160,20 @@ fn end_of_epoch(
     }
     let epoch = LeaderEpoch(requested.leader_epoch);
     match hosted.log.end_of_epoch(epoch) {
-        Ok(Some(epoch_end)) if is_consumer => EpochEndOffset {
-            partition: requested.partition,
-            leader_epoch: epoch_end.epoch.0,
-            end_offset: hosted.epoch_end_for_consumer(epoch, epoch_end).0,
-            ..EpochEndOffset::default()
-        },
+        Ok(Some(epoch_end)) if is_consumer => {
+            let common_end = topic
+                .partition(index)
+                .and_then(|it| find_common_end(&mut hosted.log, it, epoch));
+            EpochEndOffset {
+                partition: requested.partition,
+                leader_epoch: epoch_end.epoch.0,
+                end_offset: epoch_end
+                    .end_offset
+                    .min(common_end.unwrap_or(Offset::MAX))
+                    .0,
+                ..EpochEndOffset::default()
+            }
+        }
         Ok(Some(epoch_end)) => EpochEndOffset {
             partition: requested.partition,
             leader_epoch: epoch_end.epoch.0,

@@ -4,7 +4,7 @@
 //! where the leader epoch of its commit ends. If it has read a log that has since been replaced by
 //! the original, it must return to its last offset in the original.
 
-use types::{LeaderEpoch, LogBranch, Offset};
+use types::{LeaderEpoch, LogBranches, LogVersion, Offset};
 
 use crate::{CommittedOffset, OffsetToCommit};
 
@@ -20,24 +20,6 @@ pub struct EpochEnd {
     pub epoch: LeaderEpoch,
     pub end: Offset,
     pub log_start: Offset,
-}
-
-/// Identifies a partition's log at some time.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct LogVersion {
-    pub leader_epoch: LeaderEpoch,
-    pub branch: LogBranch,
-}
-
-impl LogVersion {
-    /// Returns a version of which it is only known that it precedes `epoch`.
-    #[must_use]
-    pub fn before(epoch: LeaderEpoch) -> Self {
-        Self {
-            leader_epoch: LeaderEpoch((epoch.0 - 1).max(0)),
-            branch: LogBranch::default(),
-        }
-    }
 }
 
 /// What a coordinator stores with a committed offset. Kafka and releases before 0.4.0 omit it.
@@ -103,29 +85,26 @@ impl CommittedOffset {
     pub fn resume_offset(
         &self,
         log: LogVersion,
+        branches: &LogBranches,
         mut epoch_end: impl FnMut(LeaderEpoch) -> Option<EpochEnd>,
     ) -> Option<Offset> {
         let mut read_up_to = self.offset.min(Offset::ZERO);
-        let mut bound = Offset::MAX;
         let all = [(self.offset, log)]
             .into_iter()
             .chain(self.history.earlier.iter().copied());
         for (offset, log) in all {
             let found = epoch_end(log.leader_epoch)?;
-            if let Some(divergence) = log.branch.divergence(found.epoch, found.end) {
-                // An offset below the branch may be in this log too, and the result of a reset.
-                if offset < log.branch.start_offset || log.branch.start_offset == Offset::NONE {
-                    bound = bound.min(offset.max(found.log_start));
-                }
-                read_up_to = read_up_to.max(offset.min(divergence)).max(found.log_start);
-                continue;
+            let common_end =
+                branches.common_end(log, |epoch| epoch_end(epoch).map(|it| (it.epoch, it.end)))?;
+            read_up_to = read_up_to.max(offset.min(common_end));
+            if common_end < found.end {
+                read_up_to = read_up_to.max(found.log_start);
             }
-            read_up_to = read_up_to.max(offset.min(found.end));
-            // A log whose records up to here are deleted may be any branch.
-            if found.end > found.log_start || read_up_to >= found.end {
+            // An offset among the common records stays, because it may result from a reset.
+            if read_up_to >= found.end || offset.max(found.log_start) < common_end {
                 break;
             }
         }
-        Some(read_up_to.min(bound))
+        Some(read_up_to)
     }
 }

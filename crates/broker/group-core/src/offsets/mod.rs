@@ -13,7 +13,7 @@ use types::{PartitionIndex, TopicName};
 
 use crate::{CommittedOffset, FetchedOffset, FetchedTopic, GroupId, GroupRecord, TopicToFetch};
 
-pub use history::{EpochEnd, LogVersion, OffsetHistory};
+pub use history::{EpochEnd, OffsetHistory};
 pub(crate) use requests::CommitKind;
 use transactions::TransactionalOffsets;
 

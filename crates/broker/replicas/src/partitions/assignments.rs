@@ -128,7 +128,6 @@ impl Replicas {
         state.may_complete_reassignment =
             !after.removing_replicas.is_empty() && !after.in_sync.contains(&self.shared.id);
         state.in_doubt.set_loss_epoch(loss);
-        state.note_branch(after);
         drop(state);
         let assignment = to_assignment(after, must_yield || epoch_ahead.is_some());
         let applied =
@@ -169,9 +168,7 @@ impl Replicas {
         self.substitutes.check_branch(local, hosted, partition);
         self.log_reports
             .update(local, hosted, partition, epoch_ahead, &self.substitutes);
-        if self.branch_reports.update(local, key, partition) {
-            self.log_reports.request_heartbeat();
-        }
+        self.branch_reports.update(local, key, partition);
     }
 
     /// Stops hosting a partition. The log is deleted only if a metadata record removed the replica.

@@ -396,7 +396,11 @@ impl PartitionState {
                     name: "a follower is truncated", partition = %self.log.partition(), %offset,
                     "truncating a replica to match its leader"
                 );
-                self.log.truncate_to(offset, now)
+                // The leader may have other records at the offsets that this log has deleted.
+                let starts_over = offset <= self.log.log_start_offset()
+                    && self.predates_unclean_election(elections)?;
+                self.log
+                    .truncate_to(if starts_over { Offset::ZERO } else { offset }, now)
             }
             FollowerAction::Restart(offset) => {
                 tracing::info!(

@@ -18,7 +18,6 @@ use replica_core::{
 use types::{BrokerId, LeaderEpoch, Now, Offset, PartitionEpoch, TopicId, TopicPartition};
 
 use super::due_checks::{Check, DueChecks};
-use super::former_branch::FormerBranch;
 use super::in_doubt::InDoubt;
 use super::origin::LogOrigin;
 use super::{Completeness, PartitionSettings};
@@ -58,7 +57,6 @@ pub struct PartitionState {
     /// Transactions that are being verified with their coordinators.
     pub(super) verifications: Verifications,
     pub(super) in_doubt: InDoubt,
-    pub(super) former_branch: Option<Box<FormerBranch>>,
     /// Whether the partition is no longer hosted. A thread that looked the partition up earlier
     /// must check this flag before it waits, because nothing would wake it.
     pub(crate) is_retired: bool,
@@ -118,7 +116,6 @@ impl HostedPartition {
             settings,
             verifications: Verifications::default(),
             in_doubt: InDoubt::default(),
-            former_branch: None,
             is_retired: false,
             origin: LogOrigin::Other,
             may_complete_reassignment: false,

@@ -14,7 +14,6 @@ mod divergence;
 mod due_checks;
 mod epoch_ahead;
 mod follow;
-mod former_branch;
 mod hosted;
 mod hosting;
 mod in_doubt;

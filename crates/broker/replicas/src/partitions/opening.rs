@@ -9,7 +9,7 @@ use std::sync::Arc;
 use metadata::{Delta, Image, PartitionRegistration, Topic};
 use partition_log::{ExpectedLog, LogError, PartitionLog, Recovery};
 use replica_core::{Replica, ReplicaOffsets};
-use types::{LeaderEpoch, Now, Offset, PartitionIndex, TopicId, TopicName, TopicPartition};
+use types::{Now, Offset, PartitionIndex, TopicId, TopicName, TopicPartition};
 
 use super::origin::{LogOrigin, Origins, is_declared_restored};
 use super::transactions::log_open_transactions;
@@ -268,13 +268,10 @@ fn open_log(
         truncates_missing_end: partition.replicas.len() > 1
             || config.tiered
             || is_declared_restored(directory),
+        branches: Some(&partition.branches),
         follows_leader: partition.has_other_leader(local),
         stray_percent_max: new.settings.stray_percent_max,
     };
-    // A stale directory has its own checkpoints.
-    if partition.last_rewind.epoch > LeaderEpoch(0) && !origins.is_stale(directory) {
-        directory.forget_start_in_branch(name, partition.branch)?;
-    }
     let (mut log, recovery) = directory.open_log(name, expected, config, now)?;
     if location.may_lack_records {
         log.record_lost_files()?;
@@ -304,7 +301,7 @@ fn open_log(
     producers.on_high_watermark(high_watermark);
     log_open_transactions(name, producers);
     Ok(OpenedLog {
-        origin: origins.record(directory, new, (&log, &recovery))?,
+        origin: origins.record(directory, new, (&mut log, &recovery))?,
         log: Box::new(log),
         high_watermark,
         may_lack_records,

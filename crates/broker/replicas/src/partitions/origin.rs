@@ -7,11 +7,12 @@ use metadata::{
     PartitionRegistration, StampCheck,
 };
 use partition_log::{EndPosition, LogDirectory, LogError, PartitionLog, Recovery, RunId};
-use types::{BrokerEpoch, BrokerId, DirectoryId, LeaderEpoch, Timestamp};
+use types::{BrokerEpoch, BrokerId, DirectoryId, LeaderEpoch, LogVersion, Timestamp};
 
 use super::PartitionState;
 use super::opening::NewReplica;
 use super::substitutes::{Cause, Substitute, Substitutes};
+use crate::reports::log_reports::read_log_end;
 use crate::{PartitionKey, Replicas};
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -128,7 +129,7 @@ impl Origins<'_> {
         &self,
         holder: &LogDirectory,
         new: &NewReplica<'_>,
-        (log, recovery): (&PartitionLog, &Recovery),
+        (log, recovery): (&mut PartitionLog, &Recovery),
     ) -> Result<LogOrigin, LogError> {
         let (partition, key) = (new.registration, (new.topic_id, new.name.partition));
         let assigned = partition.directory(self.local);
@@ -141,6 +142,13 @@ impl Origins<'_> {
             self.substitutes.set_returned(key, true);
         }
         let is_recreated = recovery.had_other_topic && log.size_bytes() == 0;
+        // The ISR and the ELR refer to the log that this one has replaced.
+        let is_exchanged = partition.replicas.len() > 1
+            && partition.counts_as_complete(self.local)
+            && is_former_branch(log, partition);
+        if is_exchanged {
+            log.record_lost_files()?;
+        }
         let cause = if is_missing && (!log.exists() || recovery.reinstated.is_some()) {
             Some(Cause::MissingDirectory)
         } else if partition.has_leader() && !log.exists() {
@@ -148,7 +156,8 @@ impl Origins<'_> {
             None
         } else if is_declared_restored(holder) {
             (!log.exists() && !is_recreated).then_some(Cause::NotRestored)
-        } else if self.is_outdated(holder, key, assigned)
+        } else if is_exchanged
+            || self.is_outdated(holder, key, assigned)
             || partition.replicas == [self.local] && self.was_replaced(holder)
         {
             // Unlike other partitions, one with a sole replica has not waited for its directory.
@@ -278,6 +287,16 @@ impl PartitionState {
     pub(crate) fn may_lack_flushed_records(&self) -> bool {
         self.log.was_removed() || self.log.has_lost_files() && self.origin != LogOrigin::Recreated
     }
+}
+
+/// Returns whether a log has records that the latest branch of its partition lacks.
+pub(super) fn is_former_branch(log: &mut PartitionLog, partition: &PartitionRegistration) -> bool {
+    let branches = &partition.branches;
+    !branches.is_empty()
+        && branches.latest().epoch == partition.branch_epoch()
+        && read_log_end(log).is_ok_and(|(epoch, end)| {
+            epoch >= LeaderEpoch(0) && end > branches.fork(LogVersion::at(epoch))
+        })
 }
 
 fn initial_stamp(directory: &LogDirectory) -> Option<HistoryStamp> {

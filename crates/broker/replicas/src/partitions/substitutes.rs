@@ -76,8 +76,7 @@ impl Substitute {
     /// Returns whether the ISR or the ELR has this log. Until the controller knows its directory,
     /// they refer to the original.
     fn counts_as_complete(self, local: BrokerId, partition: &PartitionRegistration) -> bool {
-        (partition.in_sync.contains(&local) || partition.eligible_leaders.contains(&local))
-            && !partition.has_no_complete_replica()
+        partition.counts_as_complete(local)
             && self
                 .original
                 .is_none_or(|it| partition.directory(local) != Some(it))

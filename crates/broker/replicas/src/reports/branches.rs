@@ -2,6 +2,7 @@
 //! the metadata has them.
 
 use std::collections::BTreeSet;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use metadata::{LeaderRecoveryState, PartitionRegistration};
 use protocol::messages::broker_heartbeat::PartitionBranch;
@@ -16,23 +17,25 @@ const REPORTS_PER_HEARTBEAT: usize = 2_000;
 #[derive(Debug, Default)]
 pub(crate) struct BranchReports {
     due: Mutex<BTreeSet<PartitionKey>>,
+    /// Whether a partition has become due since the last heartbeat.
+    has_new_reports: AtomicBool,
 }
 
 impl BranchReports {
-    /// Returns whether the partition has become due.
     pub(crate) fn update(
         &self,
         local: BrokerId,
         key: PartitionKey,
         partition: &PartitionRegistration,
-    ) -> bool {
+    ) {
         // An earlier report would invalidate the request that ends the recovery.
         let is_recovered = partition.leader_recovery_state == LeaderRecoveryState::Recovered;
         if partition.leader == local && is_recovered && partition.awaits_branch() {
-            return locked(&self.due).insert(key);
+            let is_new = locked(&self.due).insert(key);
+            self.has_new_reports.fetch_or(is_new, Ordering::SeqCst);
+        } else {
+            self.remove(key);
         }
-        self.remove(key);
-        false
     }
 
     pub(crate) fn remove(&self, key: PartitionKey) {
@@ -41,8 +44,17 @@ impl BranchReports {
 }
 
 impl Replicas {
+    /// Returns whether a branch or the end of a log has not been reported yet.
+    pub fn has_new_reports(&self) -> bool {
+        self.branch_reports.has_new_reports.load(Ordering::SeqCst)
+            || self.log_reports.has_new_reports()
+    }
+
     /// Returns the reports for the next heartbeat.
     pub fn new_branches(&self) -> Vec<PartitionBranch> {
+        self.branch_reports
+            .has_new_reports
+            .store(false, Ordering::SeqCst);
         let (due, image) = (
             locked(&self.branch_reports.due).clone(),
             self.shared.image.load(),

@@ -94,13 +94,8 @@ impl LogReports {
         locked(&self.state).reports.remove(&key);
     }
 
-    /// Makes the broker send a heartbeat now, for another kind of report.
-    pub(crate) fn request_heartbeat(&self) {
-        locked(&self.state).has_new_reports = true;
-    }
-
     /// Returns whether a report has not been sent yet.
-    pub fn has_new_reports(&self) -> bool {
+    pub(super) fn has_new_reports(&self) -> bool {
         locked(&self.state).has_new_reports
     }
 

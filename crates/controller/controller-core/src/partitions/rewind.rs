@@ -40,29 +40,15 @@ pub(crate) fn branch_records(
     image: &Image,
     broker: BrokerId,
     reports: &BranchReports,
+    time: Timestamp,
 ) -> Vec<Record> {
     let records = reports.iter().filter_map(|(&key, &branch)| {
         let partition = image.partition(key.0, key.1).filter(|it| {
             it.leader == broker && it.awaits_branch() && it.branch_epoch() == branch.epoch
         })?;
-        let parent_branch_epoch = find_branch_epoch(partition.branch, branch.parent_epoch);
         partition.replacement_record(key, |it| {
-            it.branch = LogBranch {
-                parent_branch_epoch,
-                ..branch
-            }
+            it.branches = it.branches.iter().chain([(branch, time)]).collect();
         })
     });
     records.collect()
-}
-
-/// Returns where the branch with `epoch` begins if it is `latest` or its parent, or else `epoch`.
-fn find_branch_epoch(latest: LogBranch, epoch: LeaderEpoch) -> LeaderEpoch {
-    if epoch >= latest.epoch {
-        latest.epoch
-    } else if (latest.parent_branch_epoch..=latest.parent_epoch).contains(&epoch) {
-        latest.parent_branch_epoch
-    } else {
-        epoch
-    }
 }

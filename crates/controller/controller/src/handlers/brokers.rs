@@ -251,8 +251,7 @@ fn to_heartbeat(request: &BrokerHeartbeatRequest) -> Heartbeat {
         (key, LeaderEpoch(it.leader_epoch))
     });
     let branches = request.branches.iter().map(|it| {
-        let branch =
-            LogBranch::from_raw(it.epoch, it.parent_epoch, it.start_offset, it.parent_epoch);
+        let branch = LogBranch::from_raw(it.epoch, it.parent_epoch, it.start_offset);
         ((it.topic_id, PartitionIndex(it.partition_index)), branch)
     });
     Heartbeat {

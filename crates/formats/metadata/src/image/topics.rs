@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use types::{
-    BrokerId, DirectoryId, LeaderEpoch, LogBranch, PartitionEpoch, PartitionIndex, TopicId,
+    BrokerId, DirectoryId, LeaderEpoch, LogBranches, PartitionEpoch, PartitionIndex, TopicId,
     TopicName,
 };
 
@@ -50,8 +50,8 @@ pub struct PartitionRegistration {
     /// the next two fields from their snapshots.
     pub last_unclean_epoch: Option<LeaderEpoch>,
     pub last_rewind: Rewind,
-    /// The latest branch that a leader has reported.
-    pub branch: LogBranch,
+    /// The branches that leaders have reported.
+    pub branches: LogBranches,
     /// Incremented on every change to the partition.
     pub partition_epoch: PartitionEpoch,
 }
@@ -66,6 +66,13 @@ impl PartitionRegistration {
     #[must_use]
     pub fn has_other_leader(&self, broker: BrokerId) -> bool {
         self.has_leader() && self.leader != broker
+    }
+
+    /// Returns whether a replica is known to have all committed records.
+    #[must_use]
+    pub fn counts_as_complete(&self, replica: BrokerId) -> bool {
+        (self.in_sync.contains(&replica) || self.eligible_leaders.contains(&replica))
+            && !self.has_no_complete_replica()
     }
 
     /// Returns whether there is no leader and no replica is known to have all committed records.

@@ -41,7 +41,7 @@ pub use end_transaction::EndTransactionRecord;
 pub use feature_level::FeatureLevelRecord;
 pub use fence_broker::FenceBrokerRecord;
 pub use no_op::NoOpRecord;
-pub use partition::PartitionRecord;
+pub use partition::{PartitionRecord, RecordedBranch};
 pub use partition_change::PartitionChangeRecord;
 pub use producer_ids::ProducerIdsRecord;
 pub use register_broker::{BrokerEndpoint, BrokerFeature, RegisterBrokerRecord};

@@ -37,14 +37,8 @@ pub struct PartitionRecord {
     pub rewind_epoch: i32,
     /// `RewindTimestamp`, int64, versions 0+, tag 18521.
     pub rewind_timestamp: i64,
-    /// `BranchEpoch`, int32, versions 0+, tag 18522.
-    pub branch_epoch: i32,
-    /// `BranchParentEpoch`, int32, versions 0+, tag 18523.
-    pub branch_parent_epoch: i32,
-    /// `BranchStartOffset`, int64, versions 0+, tag 18524.
-    pub branch_start_offset: i64,
-    /// `ParentBranchEpoch`, int32, versions 0+, tag 18525.
-    pub parent_branch_epoch: i32,
+    /// `Branches`, array of RecordedBranch, versions 0+, tag 18526.
+    pub branches: Vec<RecordedBranch>,
 }
 
 impl Default for PartitionRecord {
@@ -66,10 +60,7 @@ impl Default for PartitionRecord {
             last_unclean_epoch: -1,
             rewind_epoch: 0,
             rewind_timestamp: 0,
-            branch_epoch: 0,
-            branch_parent_epoch: 0,
-            branch_start_offset: 0,
-            parent_branch_epoch: 0,
+            branches: Default::default(),
         }
     }
 }
@@ -109,15 +100,9 @@ impl Struct for PartitionRecord {
                 }
                 18520 => value.rewind_epoch = reader.i32("PartitionRecord.RewindEpoch")?,
                 18521 => value.rewind_timestamp = reader.i64("PartitionRecord.RewindTimestamp")?,
-                18522 => value.branch_epoch = reader.i32("PartitionRecord.BranchEpoch")?,
-                18523 => {
-                    value.branch_parent_epoch = reader.i32("PartitionRecord.BranchParentEpoch")?
-                }
-                18524 => {
-                    value.branch_start_offset = reader.i64("PartitionRecord.BranchStartOffset")?
-                }
-                18525 => {
-                    value.parent_branch_epoch = reader.i32("PartitionRecord.ParentBranchEpoch")?
+                18526 => {
+                    value.branches =
+                        reader.structs("PartitionRecord.Branches", true, 25, version)?
                 }
                 _ => tags.skip(reader)?,
             }
@@ -193,27 +178,46 @@ impl Struct for PartitionRecord {
             writer.i64(self.rewind_timestamp);
             writer.end_tag(start);
         }
-        if self.branch_epoch != 0 {
-            let start = writer.begin_tag(&count, 18522);
-            writer.i32(self.branch_epoch);
-            writer.end_tag(start);
-        }
-        if self.branch_parent_epoch != 0 {
-            let start = writer.begin_tag(&count, 18523);
-            writer.i32(self.branch_parent_epoch);
-            writer.end_tag(start);
-        }
-        if self.branch_start_offset != 0 {
-            let start = writer.begin_tag(&count, 18524);
-            writer.i64(self.branch_start_offset);
-            writer.end_tag(start);
-        }
-        if self.parent_branch_epoch != 0 {
-            let start = writer.begin_tag(&count, 18525);
-            writer.i32(self.parent_branch_epoch);
+        if !self.branches.is_empty() {
+            let start = writer.begin_tag(&count, 18526);
+            writer.structs("PartitionRecord.Branches", true, &self.branches, version)?;
             writer.end_tag(start);
         }
 
+        Ok(())
+    }
+}
+
+/// The struct `RecordedBranch`, versions 0-2.
+#[derive(Clone, Debug, PartialEq, Default)]
+pub struct RecordedBranch {
+    /// `Epoch`, int32, versions 0+.
+    pub epoch: i32,
+    /// `ParentEpoch`, int32, versions 0+.
+    pub parent_epoch: i32,
+    /// `StartOffset`, int64, versions 0+.
+    pub start_offset: i64,
+    /// `Timestamp`, int64, versions 0+.
+    pub timestamp: i64,
+}
+
+impl Struct for RecordedBranch {
+    fn read(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        let mut value = Self::default();
+        value.epoch = reader.i32("RecordedBranch.Epoch")?;
+        value.parent_epoch = reader.i32("RecordedBranch.ParentEpoch")?;
+        value.start_offset = reader.i64("RecordedBranch.StartOffset")?;
+        value.timestamp = reader.i64("RecordedBranch.Timestamp")?;
+        reader.skip_tags("RecordedBranch")?;
+        Ok(value)
+    }
+
+    fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        writer.i32(self.epoch);
+        writer.i32(self.parent_epoch);
+        writer.i64(self.start_offset);
+        writer.i64(self.timestamp);
+        writer.empty_tags();
         Ok(())
     }
 }

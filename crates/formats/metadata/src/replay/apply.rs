@@ -5,8 +5,8 @@ use std::sync::Arc;
 
 use codec::Text;
 use types::{
-    BrokerEpoch, BrokerId, DirectoryId, LeaderEpoch, LogBranch, Offset, PartitionEpoch,
-    PartitionIndex, ProducerId, Timestamp, TopicId, TopicName,
+    BrokerEpoch, BrokerId, DirectoryId, LeaderEpoch, Offset, PartitionEpoch, PartitionIndex,
+    ProducerId, Timestamp, TopicId, TopicName,
 };
 
 use super::ReplayErrorKind;
@@ -20,6 +20,7 @@ use crate::image::configs::{ConfigResource, ConfigResourceType};
 use crate::image::security::SecurityAndQuotas;
 use crate::image::topics::{LeaderRecoveryState, PartitionRegistration};
 use crate::image::{Image, METADATA_VERSION};
+use crate::records::partition::RecordedBranch;
 use crate::records::{
     BrokerRegistrationChangeRecord, ClientQuotaRecord, ConfigRecord, FeatureLevelRecord,
     PartitionChangeRecord, PartitionRecord, Record, RegisterBrokerRecord, RegisterControllerRecord,
@@ -273,12 +274,11 @@ impl ImageBuilder {
                 .as_deref()
                 .map(broker_ids)
                 .unwrap_or_default(),
-            branch: LogBranch::from_raw(
-                record.branch_epoch,
-                record.branch_parent_epoch,
-                record.branch_start_offset,
-                record.parent_branch_epoch,
-            ),
+            branches: record
+                .branches
+                .iter()
+                .map(RecordedBranch::to_entry)
+                .collect(),
             last_rewind: Rewind {
                 epoch: LeaderEpoch(record.rewind_epoch),
                 time: Timestamp(record.rewind_timestamp),
@@ -532,7 +532,7 @@ impl PartitionRegistration {
                 .then_some(leader_epoch)
                 .or(self.last_unclean_epoch),
             last_rewind: self.last_rewind,
-            branch: self.branch,
+            branches: self.branches.clone(),
             partition_epoch: self.partition_epoch.next(),
         })
     }

@@ -14,6 +14,7 @@ mod cleaning;
 mod copying;
 mod filter;
 mod lag;
+mod marker;
 mod offset_map;
 mod selection;
 mod swap;
@@ -109,7 +110,9 @@ impl PartitionLog {
     fn first_dirty_offset(&self) -> Offset {
         let environment = &self.files.environment;
         let cleaned = environment.cleaner_offsets.get(&self.files.partition);
-        let inside = cleaned.filter(|offset| (self.log_start..=self.log_end).contains(offset));
+        let inside = cleaned
+            .min(self.marked_cleaned_end)
+            .filter(|offset| (self.log_start..=self.log_end).contains(offset));
         inside.unwrap_or(self.log_start)
     }
 
@@ -117,9 +120,11 @@ impl PartitionLog {
     pub(crate) fn cleaned_end(&self) -> Offset {
         let environment = &self.files.environment;
         let checkpointed = environment.cleaner_offsets.get(&self.files.partition);
-        checkpointed.map_or(self.cleaned_end, |checkpointed| {
-            checkpointed.max(self.cleaned_end)
-        })
+        self.cleaned_end.max(
+            checkpointed
+                .max(self.marked_cleaned_end)
+                .unwrap_or_default(),
+        )
     }
 
     /// Makes segment replacements durable, which is required before truncating a new segment.
@@ -134,7 +139,7 @@ impl PartitionLog {
     #[must_use]
     pub fn was_cleaned(&self) -> bool {
         let environment = &self.files.environment;
-        self.has_cleaned_marker
+        self.marked_cleaned_end.is_some()
             || environment
                 .cleaner_offsets
                 .get(&self.files.partition)

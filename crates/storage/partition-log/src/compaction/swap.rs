@@ -149,7 +149,10 @@ impl PartitionLog {
             }
             self.drop_segments_below_start(now)?;
             self.save_segment_list()?;
-            self.mark_if_cleaned()?;
+            match &progress {
+                Ok(CleaningProgress::Done(stats)) => self.move_cleaned_marker(stats.cleaned_end)?,
+                _ => self.mark_if_cleaned()?,
+            }
         }
         progress
     }

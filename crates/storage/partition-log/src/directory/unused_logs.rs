@@ -4,12 +4,11 @@ use std::collections::BTreeSet;
 use std::path::PathBuf;
 
 use environment::Entry;
-use log_state::LeaderEpochs;
-use types::{LogBranch, Offset, TopicPartition};
+use types::TopicPartition;
 
-use super::{LogDirectory, Restart, read_if_present};
+use super::{LogDirectory, Restart};
 use crate::error::{IoContext as _, LogError};
-use crate::names::{DirectoryKind, LEADER_EPOCHS_FILE, NEEDS_RECOVERY_MARKER};
+use crate::names::{DirectoryKind, NEEDS_RECOVERY_MARKER};
 
 impl Restart {
     /// Returns the kind of restart for a log whose recovery was postponed with `marker`.
@@ -59,32 +58,6 @@ impl LogDirectory {
             .join(partition.to_string())
             .join(NEEDS_RECOVERY_MARKER);
         (self.has_log(partition) && !self.disk().exists(&path)).then_some(path)
-    }
-
-    /// Drops the checkpointed start offset of an unopened log if it is in a branch that the log
-    /// does not have, because an operator has put another directory in its place (blocking).
-    pub fn forget_start_in_branch(
-        &self,
-        partition: &TopicPartition,
-        branch: LogBranch,
-    ) -> Result<(), LogError> {
-        let start = self.environment.log_offsets(partition).log_start;
-        // After a crash, the checkpoint of the epochs may be behind.
-        if start <= Some(branch.start_offset) || !self.restart().is_clean() {
-            return Ok(());
-        }
-        let path = self
-            .path()
-            .join(partition.to_string())
-            .join(LEADER_EPOCHS_FILE);
-        let content = read_if_present(self.disk(), &path)?.unwrap_or_default();
-        let latest = LeaderEpochs::decode(&String::from_utf8_lossy(&content))
-            .ok()
-            .and_then(|it| it.latest());
-        match latest.is_some_and(|it| it.epoch < branch.epoch) {
-            true => self.environment.set_log_start(partition, Offset::ZERO),
-            false => Ok(()),
-        }
     }
 
     /// Durably drops the checkpoint entries of unopened logs that they do not describe (blocking).

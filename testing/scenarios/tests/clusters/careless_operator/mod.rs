@@ -10,6 +10,7 @@ mod disks;
 mod groups;
 mod health;
 mod mounts;
+mod partition_directories;
 mod transactions;
 
 use environment_sim::{Crash, DiskCopy};

@@ -4,11 +4,11 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use codec::{DecodeError, EncodeError, Reader, Text};
-use group_core::{CommittedOffset, GroupId, GroupRecord, LogVersion, OffsetHistory};
+use group_core::{CommittedOffset, GroupId, GroupRecord, OffsetHistory};
 use protocol::Message;
 use protocol::records::group::offset_commit::{BranchOffset, OffsetCommitKey, OffsetCommitValue};
 use protocol::records::{decode_value, encode_key, encode_value};
-use types::{LeaderEpoch, LogBranch, Offset, PartitionIndex, Timestamp, TopicName};
+use types::{LeaderEpoch, LogBranch, LogVersion, Offset, PartitionIndex, Timestamp, TopicName};
 
 use super::EncodedRecord;
 
@@ -100,7 +100,6 @@ fn write_history(committed: &CommittedOffset, value: &mut OffsetCommitValue) {
             branch_epoch: log.branch.epoch.0,
             parent_epoch: log.branch.parent_epoch.0,
             start_offset: log.branch.start_offset.0,
-            parent_branch_epoch: log.branch.parent_branch_epoch.0,
         }));
     }
 }
@@ -111,12 +110,7 @@ fn read_history(value: &OffsetCommitValue) -> OffsetHistory {
         branch,
     };
     let mut all = value.branch_offsets.iter().map(|it| {
-        let branch = LogBranch::from_raw(
-            it.branch_epoch,
-            it.parent_epoch,
-            it.start_offset,
-            it.parent_branch_epoch,
-        );
+        let branch = LogBranch::from_raw(it.branch_epoch, it.parent_epoch, it.start_offset);
         (
             Offset(it.offset),
             version(it.partition_leader_epoch, branch),

@@ -7,32 +7,22 @@ use protocol::messages::broker_heartbeat::RewoundPartition;
 use types::{BrokerId, LeaderEpoch};
 
 use super::{Cause, HostedPartition, Substitutes};
-use crate::reports::log_reports::read_log_end;
+use crate::partitions::origin::is_former_branch;
 use crate::{Replicas, locked};
 
 impl Substitutes {
-    /// Requests a rewind if the only log of a partition has records that its last branch lacked. It
-    /// is then one that had been replaced, and has returned.
+    /// Requests a rewind if the only log of a partition had been replaced, and has returned.
     pub(in crate::partitions) fn check_branch(
         &self,
         local: BrokerId,
         hosted: &HostedPartition,
         partition: &PartitionRegistration,
     ) {
-        let branch = partition.branch;
-        if partition.replicas == [local]
-            && branch.epoch > LeaderEpoch(0)
-            && branch.epoch == partition.branch_epoch()
-        {
-            let end = read_log_end(&mut hosted.lock().log);
-            if end.is_ok_and(|(epoch, end)| {
-                epoch >= LeaderEpoch(0) && branch.divergence(epoch, end).is_some()
-            }) {
-                let key = (hosted.topic_id, hosted.name.partition);
-                locked(&self.state)
-                    .rewinds
-                    .insert(key, partition.leader_epoch);
-            }
+        if partition.replicas == [local] && is_former_branch(&mut hosted.lock().log, partition) {
+            let key = (hosted.topic_id, hosted.name.partition);
+            locked(&self.state)
+                .rewinds
+                .insert(key, partition.leader_epoch);
         }
     }
 

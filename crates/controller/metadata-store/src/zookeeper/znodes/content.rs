@@ -5,11 +5,12 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use metadata::records::PartitionRecord;
+use metadata::records::partition::RecordedBranch;
 use metadata::{
     Config, LeaderRecoveryState, PartitionRegistration, Position, Record, Rewind, Topic,
 };
 use serde_json::{Map, Value, json};
-use types::{BrokerId, ControllerEpoch, LeaderEpoch, LogBranch, Offset, Timestamp, TopicId, Uuid};
+use types::{BrokerId, ControllerEpoch, LeaderEpoch, Offset, Timestamp, TopicId, Uuid};
 
 /// A znode with invalid data. The store reports it and changes nothing.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
@@ -369,24 +370,36 @@ pub(crate) fn encode_partition_extras(partition: &PartitionRegistration) -> Byte
         extras["rewind_epoch"] = partition.last_rewind.epoch.0.into();
         extras["rewind_timestamp"] = partition.last_rewind.time.0.into();
     }
-    if partition.branch != LogBranch::default() {
-        extras["branch_epoch"] = partition.branch.epoch.0.into();
-        extras["branch_parent_epoch"] = partition.branch.parent_epoch.0.into();
-        extras["branch_start_offset"] = partition.branch.start_offset.0.into();
-        extras["parent_branch_epoch"] = partition.branch.parent_branch_epoch.0.into();
+    if !partition.branches.is_empty() {
+        let branches = partition.branches.iter();
+        extras["branches"] = branches
+            .map(|(it, time)| json!([it.epoch.0, it.parent_epoch.0, it.start_offset.0, time.0]))
+            .collect();
     }
     json_bytes(&extras)
 }
 
 /// The partition fields that Kafka's `state` znode lacks.
-#[derive(Clone, PartialEq, Eq, Debug, Default)]
+#[derive(Clone, PartialEq, Debug, Default)]
 pub(crate) struct PartitionExtras {
     pub(crate) directories: Vec<Uuid>,
     pub(crate) eligible_leaders: Vec<BrokerId>,
     pub(crate) last_known_eligible_leaders: Vec<BrokerId>,
     pub(crate) last_unclean_epoch: Option<i32>,
     pub(crate) last_rewind: Rewind,
-    pub(crate) branch: LogBranch,
+    pub(crate) branches: Vec<RecordedBranch>,
+}
+
+fn parse_branches(value: &Value) -> ParseResult<Vec<RecordedBranch>> {
+    let branches: Vec<_> = serde_json::from_value(value.clone())
+        .map_err(|error| format!("\"branches\" is invalid: {error}"))?;
+    let to_branch = |(epoch, parent_epoch, start_offset, timestamp)| RecordedBranch {
+        epoch,
+        parent_epoch,
+        start_offset,
+        timestamp,
+    };
+    Ok(branches.into_iter().map(to_branch).collect())
 }
 
 pub(crate) fn read_partition_extras(data: &[u8]) -> ParseResult<PartitionExtras> {
@@ -406,15 +419,9 @@ pub(crate) fn read_partition_extras(data: &[u8]) -> ParseResult<PartitionExtras>
             },
             false => Rewind::default(),
         },
-        branch: match object.contains_key("branch_epoch") {
-            true => LogBranch::from_raw(
-                integer_field(&object, "branch_epoch")?,
-                integer_field(&object, "branch_parent_epoch")?,
-                integer_field(&object, "branch_start_offset")?,
-                integer_field(&object, "parent_branch_epoch")?,
-            ),
-            false => LogBranch::default(),
-        },
+        branches: object
+            .get("branches")
+            .map_or(Ok(Vec::new()), parse_branches)?,
     })
 }
 

@@ -441,10 +441,7 @@ fn partition_record(
         last_unclean_epoch: extras.last_unclean_epoch.unwrap_or(-1),
         rewind_epoch: extras.last_rewind.epoch.0,
         rewind_timestamp: extras.last_rewind.time.0,
-        branch_epoch: extras.branch.epoch.0,
-        branch_parent_epoch: extras.branch.parent_epoch.0,
-        branch_start_offset: extras.branch.start_offset.0,
-        parent_branch_epoch: extras.branch.parent_branch_epoch.0,
+        branches: extras.branches,
     }
 }
 

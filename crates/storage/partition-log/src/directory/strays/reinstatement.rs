@@ -52,7 +52,7 @@ impl LogDirectory {
         &self,
         partition: &TopicPartition,
         topic_id: TopicId,
-        expected: ExpectedLog,
+        expected: ExpectedLog<'_>,
         replaced_topic: Option<TopicId>,
     ) -> Result<Option<Stray>, LogError> {
         let (disk, environment) = (self.disk(), &self.environment);

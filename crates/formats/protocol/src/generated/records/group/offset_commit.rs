@@ -102,7 +102,7 @@ pub mod value {
                             value.branch_offsets = reader.structs(
                                 "OffsetCommitValue.branchOffsets",
                                 true,
-                                33,
+                                29,
                                 version,
                             )?
                         }
@@ -164,8 +164,6 @@ pub mod value {
         pub parent_epoch: i32,
         /// `startOffset`, int64, versions 4+.
         pub start_offset: i64,
-        /// `parentBranchEpoch`, int32, versions 4+.
-        pub parent_branch_epoch: i32,
     }
 
     impl Struct for BranchOffset {
@@ -176,7 +174,6 @@ pub mod value {
             value.branch_epoch = reader.i32("BranchOffset.branchEpoch")?;
             value.parent_epoch = reader.i32("BranchOffset.parentEpoch")?;
             value.start_offset = reader.i64("BranchOffset.startOffset")?;
-            value.parent_branch_epoch = reader.i32("BranchOffset.parentBranchEpoch")?;
             reader.skip_tags("BranchOffset")?;
             Ok(value)
         }
@@ -187,7 +184,6 @@ pub mod value {
             writer.i32(self.branch_epoch);
             writer.i32(self.parent_epoch);
             writer.i64(self.start_offset);
-            writer.i32(self.parent_branch_epoch);
             writer.empty_tags();
             Ok(())
         }

@@ -1,0 +1,71 @@
+//! The `compacted.OFFSET` marker, which repeats the cleaner's checkpoint in the log's own directory.
+//!
+//! An operator may separate a log from its checkpoint. Without one, its gaps would look like lost
+//! records. With that of a newer log, tombstones would be removed but not the values they delete.
+
+use environment::Entry;
+use types::Offset;
+
+use crate::error::{LogError, allow_shortage};
+use crate::log::PartitionLog;
+use crate::owner_marker;
+
+const PREFIX: &str = "compacted.";
+
+fn marker_name(offset: Offset) -> String {
+    format!("{PREFIX}{offset}")
+}
+
+impl PartitionLog {
+    /// Loads the lowest marker. There are several if a backup was copied over the log.
+    pub(crate) fn load_cleaned_marker(&mut self, entries: &[Entry]) -> Result<(), LogError> {
+        let offsets = entries
+            .iter()
+            .filter_map(|it| it.name.strip_prefix(PREFIX)?.parse().ok().map(Offset));
+        self.marked_cleaned_end = offsets.clone().min();
+        offsets
+            .filter(|it| Some(*it) != self.marked_cleaned_end)
+            .try_for_each(|it| self.files.remove(&marker_name(it)))
+    }
+
+    /// Makes the marker and the checkpoint fit a log that was just opened with `entries`.
+    pub(crate) fn reconcile_cleaned_end(&mut self, entries: &[Entry]) -> Result<(), LogError> {
+        allow_shortage(self.lower_cleaned_end(self.log_end))?;
+        // Kafka and earlier releases write no markers.
+        let is_taken_over = !self.has_lost_files
+            && !entries
+                .iter()
+                .any(|it| it.name.starts_with(owner_marker::PREFIX));
+        match self.files.environment.cleaner_offsets.get(self.partition()) {
+            Some(end) if is_taken_over && self.exists => self.move_cleaned_marker(end),
+            _ => self.mark_if_cleaned(),
+        }
+    }
+
+    /// Creates a missing marker if the log has a checkpoint, without marking any record as clean.
+    pub(crate) fn mark_if_cleaned(&mut self) -> Result<(), LogError> {
+        if self.exists && self.marked_cleaned_end.is_none() && self.was_cleaned() {
+            self.move_cleaned_marker(Offset::ZERO)?;
+        }
+        Ok(())
+    }
+
+    /// Records that the records from `end` on are not clean.
+    pub(crate) fn lower_cleaned_end(&mut self, end: Offset) -> Result<(), LogError> {
+        if self.marked_cleaned_end > Some(end) {
+            self.move_cleaned_marker(end)?;
+        }
+        self.files
+            .environment
+            .lower_cleaner_offset(self.partition(), end)
+    }
+
+    /// Needs no flush: a marker that is behind the checkpoint only causes another cleaning.
+    pub(super) fn move_cleaned_marker(&mut self, end: Offset) -> Result<(), LogError> {
+        let old = self.marked_cleaned_end.replace(end);
+        if old != Some(end) {
+            self.move_empty_marker(&marker_name(old.unwrap_or(Offset::NONE)), &marker_name(end))?;
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,65 @@
+//! Recognizes a log that has records which its partition has since replaced.
+//!
+//! An operator may have put it in the place of the later log, whose checkpoints remain in the log
+//! directory. Beyond the fork, they would delete its records, or report them as corrupt.
+
+use types::{LeaderEpoch, LogBranches, LogVersion, Offset};
+
+use crate::error::LogError;
+use crate::log::PartitionLog;
+use crate::names::FileKind;
+use crate::scan::HeaderScan;
+
+impl PartitionLog {
+    /// Returns whether the checkpoints may be those of another branch, and if so, corrects the start
+    /// offset. Call this when only the segments are loaded.
+    pub(crate) fn check_for_former_branch(
+        &self,
+        branches: Option<&LogBranches>,
+    ) -> Result<bool, LogError> {
+        let Some(branches) = branches.filter(|it| !it.is_empty()) else {
+            return Ok(false);
+        };
+        let (environment, name) = (&self.files.environment, &self.files.partition);
+        let checkpointed = environment.log_offsets(name);
+        let epochs = self.read_epoch_checkpoint()?.unwrap_or_default();
+        let fork_of = |epoch| branches.fork(LogVersion::at(epoch));
+        let stored_epoch = epochs.latest().map(|it| it.epoch).unwrap_or_default();
+        if checkpointed.log_start.max(checkpointed.recovery_point) <= Some(fork_of(stored_epoch)) {
+            return Ok(false);
+        }
+        // After a crash, the stored epochs may be behind.
+        let (epoch, end) = self.read_last_batch()?;
+        let fork = fork_of(epoch.max(stored_epoch));
+        if end <= fork {
+            return Ok(false);
+        }
+        // The stored epochs begin at the log's own start offset.
+        let start = epochs
+            .earliest()
+            .map(|it| it.start_offset)
+            .unwrap_or_default()
+            .max(fork);
+        if checkpointed.log_start > Some(start) {
+            environment.set_log_start(name, start)?;
+        }
+        Ok(true)
+    }
+
+    /// Returns the epoch of the last readable batch and the end offset, without using the indexes.
+    fn read_last_batch(&self) -> Result<(LeaderEpoch, Offset), LogError> {
+        let Some(segment) = self.segments.iter().rfind(|it| it.size > 0) else {
+            return Ok((LeaderEpoch::NONE, self.segment_base(0)));
+        };
+        let mut scan = HeaderScan::new(self.files.open(segment.base, FileKind::Log)?, segment.size);
+        let (mut position, mut epoch, mut end) = (0, LeaderEpoch::NONE, segment.base);
+        while position < segment.size
+            && let Ok(header) = scan.read_at(position, segment.base, end)?
+        {
+            position += header.size_in_bytes() as u64;
+            (epoch, end) = (header.leader_epoch, header.next_offset());
+        }
+        self.files.release(segment.base, FileKind::Log);
+        Ok((epoch, end))
+    }
+}
