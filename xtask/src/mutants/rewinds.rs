@@ -438,4 +438,18 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "that_ends_below_log_start",
         },
     ),
+    (
+        &[Mutant {
+            name: "rewinds: a compacted follower sets aside only its last branch",
+            edits: &[edit(
+                "broker/replicas/src/partitions/follow.rs",
+                "offset < self.log.cleaned_end()",
+                "offset < self.log.cleaned_end() && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "sets_aside_all_its_branches",
+        },
+    ),
 ];

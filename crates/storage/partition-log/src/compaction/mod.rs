@@ -117,7 +117,8 @@ impl PartitionLog {
     }
 
     /// Returns the offset below which compaction has removed records.
-    pub(crate) fn cleaned_end(&self) -> Offset {
+    #[must_use]
+    pub fn cleaned_end(&self) -> Offset {
         let environment = &self.files.environment;
         let checkpointed = environment.cleaner_offsets.get(&self.files.partition);
         self.cleaned_end.max(
