@@ -71,6 +71,7 @@ const HEARTBEAT_FIELDS: &str = "  LogEnds []LogEnd 0+ tag=18519@0+
     Epoch int32 0+
     ParentEpoch int32 0+
     StartOffset int64 0+
+    Timestamp int64 0+
 ";
 
 const REGISTRATION_FIELDS: &str = "  HistoryStamp string 0+ tag=18519@0+

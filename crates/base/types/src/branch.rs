@@ -51,8 +51,8 @@ impl LogVersion {
     }
 }
 
-/// A partition's latest branches, and when they were recorded. They form a tree: a branch continues
-/// the one that has its parent epoch, which need not be the previous one.
+/// A partition's latest branches, and when they began, or `NONE`. They form a tree: a branch
+/// continues the one that has its parent epoch, which need not be the previous one.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct LogBranches(Box<[(LogBranch, Timestamp)]>);
 

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use metadata::{Delta, Image, PartitionChange, PartitionRegistration, RemovalCause};
 use partition_log::Disposal;
 use replica_core::{Assignment, LeaderRecovery};
-use types::{LeaderEpoch, PartitionIndex, TopicId, TopicPartition};
+use types::{LeaderEpoch, PartitionIndex, Timestamp, TopicId, TopicPartition};
 
 use super::HostedPartition;
 use super::opening::NewReplica;
@@ -140,7 +140,7 @@ impl Replicas {
                 cx.effects.failed_directories.push(failure);
             }
         }
-        self.update_reports(&hosted, after, epoch_ahead);
+        self.update_reports(&hosted, after, epoch_ahead, cx.now.wall);
         let (now, broker_id) = (cx.now.instant, self.shared.id);
         self.elr_ages
             .update(now, broker_id, (topic_id, index), change);
@@ -162,13 +162,14 @@ impl Replicas {
         hosted: &HostedPartition,
         partition: &PartitionRegistration,
         epoch_ahead: Option<LeaderEpoch>,
+        now: Timestamp,
     ) {
         let (local, key) = (self.shared.id, (hosted.topic_id, hosted.name.partition));
         self.substitutes.update(local, hosted, partition);
         self.substitutes.check_branch(local, hosted, partition);
         self.log_reports
             .update(local, hosted, partition, epoch_ahead, &self.substitutes);
-        self.branch_reports.update(local, key, partition);
+        self.branch_reports.update(local, key, partition, now);
     }
 
     /// Stops hosting a partition. The log is deleted only if a metadata record removed the replica.

@@ -1,22 +1,23 @@
 //! Reports where a leader's log continues after a possible loss. Heartbeats carry the reports until
 //! the metadata has them.
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use metadata::{LeaderRecoveryState, PartitionRegistration};
 use protocol::messages::broker_heartbeat::PartitionBranch;
-use types::{BrokerId, LeaderEpoch};
+use types::{BrokerId, LeaderEpoch, Timestamp};
 
 use crate::runtime::sync::Mutex;
 use crate::{PartitionKey, Replicas, locked};
 
 const REPORTS_PER_HEARTBEAT: usize = 2_000;
 
-/// The partitions that this broker must report. A leaf lock.
+/// The partitions that this broker must report, with their branches' epochs and times. A leaf
+/// lock.
 #[derive(Debug, Default)]
 pub(crate) struct BranchReports {
-    due: Mutex<BTreeSet<PartitionKey>>,
+    due: Mutex<BTreeMap<PartitionKey, (LeaderEpoch, Timestamp)>>,
     /// Whether a partition has become due since the last heartbeat.
     has_new_reports: AtomicBool,
 }
@@ -27,12 +28,22 @@ impl BranchReports {
         local: BrokerId,
         key: PartitionKey,
         partition: &PartitionRegistration,
+        now: Timestamp,
     ) {
         // An earlier report would invalidate the request that ends the recovery.
         let is_recovered = partition.leader_recovery_state == LeaderRecoveryState::Recovered;
         if partition.leader == local && is_recovered && partition.awaits_branch() {
-            let is_new = locked(&self.due).insert(key);
-            self.has_new_reports.fetch_or(is_new, Ordering::SeqCst);
+            let (due, epoch) = (&mut locked(&self.due), partition.branch_epoch());
+            if due.get(&key).is_none_or(|(known, _)| *known != epoch) {
+                // An earlier release may have begun the branch long ago.
+                let time = if partition.leader_epoch == epoch {
+                    now
+                } else {
+                    Timestamp::NONE
+                };
+                due.insert(key, (epoch, time));
+                self.has_new_reports.store(true, Ordering::SeqCst);
+            }
         } else {
             self.remove(key);
         }
@@ -55,32 +66,54 @@ impl Replicas {
         self.branch_reports
             .has_new_reports
             .store(false, Ordering::SeqCst);
-        let (due, image) = (
-            locked(&self.branch_reports.due).clone(),
-            self.shared.image.load(),
-        );
-        let reports = due.into_iter().filter_map(|(topic_id, index)| {
-            let epoch = image.partition(topic_id, index)?.branch_epoch();
-            let hosted = self.partitions.get(topic_id, index)?;
-            let mut state = hosted.lock_unless_stalled().filter(|it| {
-                it.replica.leader().is_some()
-                    && it.replica.leader_epoch() >= epoch
-                    && !it.needs_remote_recovery
-            })?;
-            let log_end = state.log.log_end_offset();
-            let parent = state
-                .log
-                .epochs()
-                .ok()?
-                .end_offset_for(LeaderEpoch(epoch.0 - 1), log_end)?;
-            Some(PartitionBranch {
-                topic_id,
-                partition_index: index.0,
-                epoch: epoch.0,
-                parent_epoch: parent.epoch.0,
-                start_offset: parent.end_offset.0,
-            })
-        });
+        let due = locked(&self.branch_reports.due).clone();
+        let reports = due
+            .into_iter()
+            .filter_map(|((topic_id, index), (epoch, time))| {
+                let hosted = self.partitions.get(topic_id, index)?;
+                let mut state = hosted.lock_unless_stalled().filter(|it| {
+                    it.replica.leader().is_some()
+                        && it.replica.leader_epoch() >= epoch
+                        && !it.needs_remote_recovery
+                })?;
+                let log_end = state.log.log_end_offset();
+                let parent = state
+                    .log
+                    .epochs()
+                    .ok()?
+                    .end_offset_for(LeaderEpoch(epoch.0 - 1), log_end)?;
+                Some(PartitionBranch {
+                    topic_id,
+                    partition_index: index.0,
+                    epoch: epoch.0,
+                    parent_epoch: parent.epoch.0,
+                    start_offset: parent.end_offset.0,
+                    timestamp: time.0,
+                })
+            });
         reports.take(REPORTS_PER_HEARTBEAT).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use types::{PartitionIndex, TopicId};
+
+    use super::*;
+
+    #[test]
+    fn only_first_leader_dates_its_branch() {
+        for (epoch, expected) in [(3, Timestamp(10)), (4, Timestamp::NONE)] {
+            let (reports, key) = (BranchReports::default(), (TopicId::ZERO, PartitionIndex(0)));
+            let partition = PartitionRegistration {
+                leader_epoch: LeaderEpoch(epoch),
+                last_unclean_epoch: Some(LeaderEpoch(3)),
+                ..PartitionRegistration::default()
+            };
+            for now in [10, 20] {
+                reports.update(partition.leader, key, &partition, Timestamp(now));
+            }
+            assert_eq!(locked(&reports.due)[&key], (LeaderEpoch(3), expected));
+        }
     }
 }

@@ -142,7 +142,7 @@ pub fn decide_heartbeat(
     }
     // A partition can change only once in a decision. The leader repeats its reports.
     if records.is_empty() {
-        records = branch_records(cluster.image, broker.id, &heartbeat.branches, now);
+        records = branch_records(cluster.image, broker.id, &heartbeat.branches);
     }
     records.extend(heartbeat_record(cluster.image, broker, heartbeat));
     if let Some(cordoned) = &heartbeat.cordoned_log_dirs

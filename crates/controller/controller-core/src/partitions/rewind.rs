@@ -10,7 +10,7 @@ use super::recovery::PartitionKey;
 /// The partitions to rewind. Each request applies only in its leader epoch, so it can be repeated.
 pub(crate) type RewindRequests = BTreeMap<PartitionKey, LeaderEpoch>;
 
-pub(crate) type BranchReports = BTreeMap<PartitionKey, LogBranch>;
+pub(crate) type BranchReports = BTreeMap<PartitionKey, (LogBranch, Timestamp)>;
 
 pub(crate) fn rewind_records(
     image: &Image,
@@ -40,9 +40,8 @@ pub(crate) fn branch_records(
     image: &Image,
     broker: BrokerId,
     reports: &BranchReports,
-    time: Timestamp,
 ) -> Vec<Record> {
-    let records = reports.iter().filter_map(|(&key, &branch)| {
+    let records = reports.iter().filter_map(|(&key, &(branch, time))| {
         let partition = image.partition(key.0, key.1).filter(|it| {
             it.leader == broker && it.awaits_branch() && it.branch_epoch() == branch.epoch
         })?;

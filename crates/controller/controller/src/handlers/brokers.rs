@@ -37,7 +37,7 @@ use protocol::messages::unregister_controller::{
 };
 use timeline::Trigger;
 use timeline_core::Cause;
-use types::{BrokerEpoch, BrokerId, LeaderEpoch, LogBranch, Offset, PartitionIndex};
+use types::{BrokerEpoch, BrokerId, LeaderEpoch, LogBranch, Offset, PartitionIndex, Timestamp};
 
 use super::{IncomingRequest, decode_body};
 use crate::error_map::ToErrorCode;
@@ -252,7 +252,10 @@ fn to_heartbeat(request: &BrokerHeartbeatRequest) -> Heartbeat {
     });
     let branches = request.branches.iter().map(|it| {
         let branch = LogBranch::from_raw(it.epoch, it.parent_epoch, it.start_offset);
-        ((it.topic_id, PartitionIndex(it.partition_index)), branch)
+        (
+            (it.topic_id, PartitionIndex(it.partition_index)),
+            (branch, Timestamp(it.timestamp)),
+        )
     });
     Heartbeat {
         broker: BrokerId(request.broker_id),

@@ -159,7 +159,7 @@ pub mod request {
                     }
                     18531 => {
                         value.branches =
-                            reader.structs("BrokerHeartbeatRequest.Branches", true, 37, version)?
+                            reader.structs("BrokerHeartbeatRequest.Branches", true, 45, version)?
                     }
                     _ => tags.skip(reader)?,
                 }
@@ -464,6 +464,8 @@ pub mod request {
         pub parent_epoch: i32,
         /// `StartOffset`, int64, versions 0+.
         pub start_offset: i64,
+        /// `Timestamp`, int64, versions 0+.
+        pub timestamp: i64,
     }
 
     impl Struct for PartitionBranch {
@@ -474,6 +476,7 @@ pub mod request {
             value.epoch = reader.i32("PartitionBranch.Epoch")?;
             value.parent_epoch = reader.i32("PartitionBranch.ParentEpoch")?;
             value.start_offset = reader.i64("PartitionBranch.StartOffset")?;
+            value.timestamp = reader.i64("PartitionBranch.Timestamp")?;
             reader.skip_tags("PartitionBranch")?;
             Ok(value)
         }
@@ -484,6 +487,7 @@ pub mod request {
             writer.i32(self.epoch);
             writer.i32(self.parent_epoch);
             writer.i64(self.start_offset);
+            writer.i64(self.timestamp);
             writer.empty_tags();
             Ok(())
         }
