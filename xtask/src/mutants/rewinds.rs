@@ -414,9 +414,9 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         &[Mutant {
             name: "rewinds: a follower keeps the start offset of another branch",
             edits: &[edit(
-                "broker/replicas/src/partitions/follow.rs",
-                "if starts_over",
-                "if starts_over && !MUTATED",
+                "broker/replicas/src/partitions/divergence.rs",
+                "offset <= self.log.log_start_offset()",
+                "offset <= self.log.log_start_offset() && !MUTATED",
             )],
         }],
         Finder::Test {
@@ -450,6 +450,48 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         Finder::Test {
             target: "clusters",
             name: "sets_aside_all_its_branches",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "rewinds: an empty follower keeps its start offset",
+            edits: &[edit(
+                "broker/replicas/src/partitions/divergence.rs",
+                "start == self.log.log_end_offset()",
+                "start == self.log.log_end_offset() && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "empty_follower_does_not",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "rewinds: a compacted follower deletes its segments at once",
+            edits: &[edit(
+                "broker/replicas/src/partitions/divergence.rs",
+                "offset < self.log.cleaned_end()",
+                "offset < self.log.cleaned_end() && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "that_its_new_leader_lacks",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "rewinds: a missing compacted segment is not copied",
+            edits: &[edit(
+                "broker/replicas/src/disks/repair.rs",
+                "hosted.log.is_missing(fetch.fetch_offset)",
+                "hosted.log.is_missing(fetch.fetch_offset) && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "from_only_other_replica",
         },
     ),
 ];

@@ -1,11 +1,11 @@
 //! Replicas whose logs have records that the partition has since replaced.
 
 use environment::Disk as _;
-use scenarios::{Fixture, TOPIC, TOPIC_RESOURCE, produce_request};
+use scenarios::{Fixture, TOPIC, TOPIC_RESOURCE};
 
 use crate::ledger::{elect_uncleanly, leader, recover, set_aside, setups, stored, write};
 use crate::restored_groups::{commit_offset, committed_offset, start_with_group};
-use crate::volumes::{copy_log, move_log};
+use crate::volumes::{copy_log, move_log, start_on};
 
 const MEMBERS: [usize; 2] = [2, 3];
 
@@ -90,26 +90,75 @@ fn follower_copies_offsets_that_it_had_deleted_in_another_branch() {
 }
 
 #[test]
-fn compacted_follower_sets_aside_all_its_branches() {
-    let fixture = &mut start_pair();
+fn empty_follower_does_not_keep_start_offset_of_another_branch() {
+    let fixture = &mut start_with_group(1, setups().next().unwrap());
+    delete_records(fixture, 1);
+    fixture.reassign(TOPIC, &[3, 4]);
+    recover(fixture);
+    fixture.stop_node(3);
+    start_on(fixture, 2, "/empty");
+    elect_uncleanly(fixture, 1);
+    (1..3).for_each(|it| write(fixture, it));
+    recover(fixture);
+    fixture.run_for_secs(10);
+    assert_eq!(stored(fixture, 3), [1, 2]);
+}
+
+/// Writes each record to a segment of its own, and waits until they are compacted.
+fn write_compacted(fixture: &mut Fixture, numbers: &[u8]) {
     for (key, value) in [
         ("cleanup.policy", "compact"),
-        ("segment.ms", "1000"),
+        ("internal.segment.bytes", "100"),
         ("min.cleanable.dirty.ratio", "0"),
     ] {
         fixture.alter_config((TOPIC_RESOURCE, TOPIC), key, value);
     }
+    numbers.iter().for_each(|it| write(fixture, *it));
+    fixture.run_for_secs(40);
+}
+
+fn stop_and_remove_second_segment(fixture: &mut Fixture, member: usize) {
+    fixture.stop_node(member);
+    fixture
+        .disk(member)
+        .remove_file(format!("/data/{TOPIC}-0/{:020}.log", 1).as_ref())
+        .expect("a segment");
+}
+
+#[test]
+fn compacted_follower_sets_aside_all_its_branches() {
+    let fixture = &mut start_pair();
     fixture.stop_node(3);
     for (from, to, numbers) in [(2, 3, [1, 2]), (3, 2, [3, 4]), (2, 3, [5, 6])] {
-        for number in numbers {
-            fixture.run_for_secs(2);
-            let request =
-                produce_request(TOPIC, 0, fixture.batch(Some(&[number]), Some(&[number])));
-            assert_eq!(fixture.produce_to(from, &request).error_code, 0);
-        }
-        fixture.run_for_secs(40);
+        write_compacted(fixture, &numbers);
         switch(fixture, from, to);
     }
     recover(fixture);
-    assert_eq!(set_aside(fixture, 2), [1, 2, 5, 6]);
+    assert_eq!(set_aside(fixture, 2), [0, 1, 2, 5, 6]);
+}
+
+#[test]
+fn compacted_follower_keeps_segment_that_its_new_leader_lacks() {
+    let fixture = &mut start_pair();
+    write_compacted(fixture, &[1, 2, 3]);
+    stop_and_remove_second_segment(fixture, 3);
+    write_compacted(fixture, &[4, 5]);
+    switch(fixture, 2, 3);
+    fixture.start_node(2);
+    fixture.run_for_secs(100);
+    assert!(
+        fixture
+            .disk(2)
+            .exists(format!("/data/{TOPIC}-0/{:020}.log.previous", 1).as_ref())
+    );
+}
+
+#[test]
+fn missing_compacted_segment_is_copied_from_only_other_replica() {
+    let fixture = &mut start_pair();
+    write_compacted(fixture, &[1, 2, 3]);
+    stop_and_remove_second_segment(fixture, 3);
+    fixture.start_node(3);
+    fixture.run_for_secs(60);
+    assert_eq!(stored(fixture, 3), [0, 1, 2, 3]);
 }

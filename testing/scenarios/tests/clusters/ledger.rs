@@ -62,7 +62,7 @@ pub(crate) fn leader(fixture: &Fixture) -> Option<usize> {
 
 /// Returns whether the record was acknowledged.
 pub(crate) fn try_write(fixture: &mut Fixture, number: u8) -> bool {
-    let mut request = produce_request(TOPIC, 0, fixture.batch(None, Some(&[number])));
+    let mut request = produce_request(TOPIC, 0, fixture.batch(Some(&[number]), Some(&[number])));
     request.timeout_ms = 5_000;
     leader(fixture).is_some_and(|member| fixture.produce_to(member, &request).error_code == 0)
 }

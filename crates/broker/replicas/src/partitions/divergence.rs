@@ -82,6 +82,49 @@ impl PartitionState {
         Ok(cause.map(|cause| (offset, cause)))
     }
 
+    /// Removes the records from `offset` on, once they are set aside.
+    pub(super) fn truncate_for_leader(
+        &mut self,
+        now: Now,
+        offset: Offset,
+        elections: Elections,
+    ) -> Result<(), LogError> {
+        if offset <= self.log.log_start_offset() && self.may_be_other_branch(elections)? {
+            // The leader may have other records at the offsets that this log has deleted.
+            return self.log.truncate_to(Offset::ZERO, now);
+        }
+        if offset < self.log.cleaned_end() && self.may_be_other_branch(elections)? {
+            // The whole log must be replaced, but the leader's may be corrupt.
+            self.copy_epoch = self.replica.leader_epoch();
+            return self.log.begin_copy(self.copy_epoch, now);
+        }
+        self.log.truncate_to(offset, now)
+    }
+
+    /// Has an empty log copied again if the leader may have other records at the offsets that it has
+    /// deleted. As a leader, it would make the others delete them too.
+    pub(super) fn check_deleted_offsets(
+        &mut self,
+        leader_start: Offset,
+        elections: Elections,
+    ) -> Result<(), LogError> {
+        let start = self.log.log_start_offset();
+        if start == self.log.log_end_offset()
+            && (Offset::ZERO..start).contains(&leader_start)
+            && !self.log.has_lost_files()
+            && self.may_be_other_branch(elections)?
+        {
+            self.log.record_lost_files()?;
+        }
+        Ok(())
+    }
+
+    /// Like [`Self::predates_unclean_election`], but includes a log without any epoch.
+    fn may_be_other_branch(&mut self, elections: Elections) -> Result<bool, LogError> {
+        let latest = self.log.epochs()?.latest().map(|it| it.epoch);
+        Ok(latest.unwrap_or_default() < elections.last_unclean)
+    }
+
     /// Takes the next step in setting aside the records from `offset` on.
     pub(crate) fn set_tail_aside(
         &mut self,

@@ -349,6 +349,7 @@ impl PartitionState {
             }
             _ => return self.execute_action(now, action, elections),
         }
+        self.check_deleted_offsets(fetched.log_start, elections)?;
         if !self.may_append(now, fetched)? {
             return Ok(ActionResult::Retry);
         }
@@ -405,11 +406,7 @@ impl PartitionState {
                     name: "a follower is truncated", partition = %self.log.partition(), %offset,
                     "truncating a replica to match its leader"
                 );
-                // The leader may have other records at the offsets that this log has deleted.
-                let starts_over = offset <= self.log.log_start_offset()
-                    && self.predates_unclean_election(elections)?;
-                self.log
-                    .truncate_to(if starts_over { Offset::ZERO } else { offset }, now)
+                self.truncate_for_leader(now, offset, elections)
             }
             FollowerAction::Restart(offset) => {
                 tracing::info!(

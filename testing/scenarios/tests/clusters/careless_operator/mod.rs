@@ -14,7 +14,9 @@ mod partition_directories;
 mod transactions;
 
 use environment_sim::{Crash, DiskCopy};
-use scenarios::{Fixture, Layout, TOPIC, TOPIC_RESOURCE, broker_id, member_index, seeds};
+use scenarios::{
+    Fixture, Layout, TOPIC, TOPIC_RESOURCE, broker_id, member_index, produce_request, seeds,
+};
 use types::BrokerId;
 
 use crate::ledger::{
@@ -36,10 +38,26 @@ struct History {
     months_passed: i64,
 }
 
+fn is_compacted(fixture: &Fixture) -> bool {
+    fixture.seed.is_multiple_of(2)
+}
+
 impl History {
     fn start(seed: u64, setup: Setup) -> Self {
-        let mut fixture = start_ledger(seed, setup, "log.retention.ms=-1\n");
+        let mut fixture = start_ledger(
+            seed,
+            setup,
+            "log.retention.ms=-1\nlog.cleaner.backoff.ms=2000\n",
+        );
         fixture.alter_config((TOPIC_RESOURCE, TOPIC), "internal.segment.bytes", "200");
+        if is_compacted(&fixture) {
+            for (key, value) in [
+                ("cleanup.policy", "compact"),
+                ("min.cleanable.dirty.ratio", "0"),
+            ] {
+                fixture.alter_config((TOPIC_RESOURCE, TOPIC), key, value);
+            }
+        }
         Self {
             fixture,
             setup,
@@ -62,7 +80,8 @@ impl History {
         }
         self.stop_all();
         disks::damage(&mut self.fixture, &backups, constant_replicas.len() < 2);
-        if self.one_in(2) {
+        // A leader cannot repair a compacted segment, and this replica may be forced to lead.
+        if self.one_in(2) && !is_compacted(&self.fixture) {
             disks::damage_segments(&mut self.fixture, &backups, &constant_replicas);
         }
         if self.one_in(2) {
@@ -270,6 +289,14 @@ impl History {
         self.fixture.run_for_ms(pause_ms);
         if pause_ms == 0 {
             return;
+        }
+        if let Some(member) = leader(&self.fixture)
+            && is_compacted(&self.fixture)
+        {
+            // Compaction leaves a gap in the place of this record.
+            let mut request = produce_request(TOPIC, 0, self.fixture.batch(Some(&[]), Some(&[])));
+            request.acks = 1;
+            self.fixture.produce_to(member, &request);
         }
         self.next_number += 1;
         let was_healthy = health::is_healthy(&mut self.fixture);

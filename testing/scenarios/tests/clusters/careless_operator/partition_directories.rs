@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use environment::Disk as _;
-use environment_sim::Crash;
+use environment_sim::{Crash, DiskCopy};
 use records::Batch;
 use scenarios::{Fixture, TOPIC, TOPIC_RESOURCE, produce_request, seeds};
 
@@ -27,6 +27,7 @@ struct History {
     number: u8,
     /// The records that a client has deleted in any log.
     deleted: BTreeSet<u8>,
+    snapshots: BTreeMap<usize, DiskCopy>,
 }
 
 impl History {
@@ -46,13 +47,13 @@ impl History {
             fixture.alter_config((TOPIC_RESOURCE, TOPIC), key, value);
         }
         fixture.run_for_secs(5);
-        // The first record has no key.
         Self {
             fixture,
             members: &[2, 3][..count],
             is_compacted,
             number: 0,
-            deleted: [0].into(),
+            deleted: BTreeSet::new(),
+            snapshots: BTreeMap::new(),
         }
     }
 
@@ -108,40 +109,53 @@ impl History {
         }
     }
 
-    fn replace_directories(&mut self, round: usize) {
+    /// Stops a member, and gives it a backup of its partition directory or of its whole disk.
+    fn replace_directory(&mut self, member: usize, round: usize) {
         let (fixture, path) = (&mut self.fixture, format!("{TOPIC}-0"));
+        match fixture.random_index(4) {
+            0 => fixture.cluster.crash(member, Crash::Process),
+            1 => fixture.cluster.crash(member, Crash::Machine),
+            _ => fixture.stop_node(member),
+        }
+        let disk = fixture.disk(member);
+        let snapshot = self.snapshots.insert(member, disk.copy());
+        if let Some(snapshot) = snapshot.filter(|_| fixture.random_index(4) == 0) {
+            println!("round {round}: member {member} gets its previous disk");
+            return disk.restore(&snapshot);
+        }
+        if disk.exists(format!("/data/{path}").as_ref()) {
+            copy_log(fixture, member, "/data", &format!("/{round}"));
+            disk.remove_dir_all(format!("/data/{path}").as_ref())
+                .expect("a working disk");
+        }
+        let source = format!("/{}", fixture.random_index(round + 2));
+        if disk.exists(format!("{source}/{path}").as_ref()) {
+            copy_log(fixture, member, &source, "/data");
+        }
+        for directory in ["/", "/data", &format!("/{round}")] {
+            disk.create_dir_all(directory.as_ref())
+                .and_then(|()| disk.sync_dir(directory.as_ref()))
+                .expect("a working disk");
+        }
+        let is_declared = fixture.random_index(2) == 0;
+        if is_declared {
+            fixture.declare_restore(member);
+        }
+        println!(
+            "round {round}: member {member} gets {source}, declared: {is_declared}, {:?}",
+            stored(fixture, member)
+        );
+    }
+
+    fn replace_directories(&mut self, round: usize) {
         let mut present = BTreeSet::new();
         for &member in self.members {
-            match fixture.random_index(4) {
-                0 => fixture.cluster.crash(member, Crash::Process),
-                1 => fixture.cluster.crash(member, Crash::Machine),
-                _ => fixture.stop_node(member),
+            if self.fixture.random_index(8) > 0 {
+                self.replace_directory(member, round);
             }
-            let disk = fixture.disk(member);
-            if disk.exists(format!("/data/{path}").as_ref()) {
-                copy_log(fixture, member, "/data", &format!("/{round}"));
-                disk.remove_dir_all(format!("/data/{path}").as_ref())
-                    .expect("a working disk");
-            }
-            let source = format!("/{}", fixture.random_index(round + 2));
-            if disk.exists(format!("{source}/{path}").as_ref()) {
-                copy_log(fixture, member, &source, "/data");
-            }
-            for directory in ["/", "/data", &format!("/{round}")] {
-                disk.create_dir_all(directory.as_ref())
-                    .and_then(|()| disk.sync_dir(directory.as_ref()))
-                    .expect("a working disk");
-            }
-            let is_declared = fixture.random_index(2) == 0;
-            if is_declared {
-                fixture.declare_restore(member);
-            }
-            println!(
-                "round {round}: member {member} gets {source}, declared: {is_declared}, {:?}",
-                stored(fixture, member)
-            );
-            present.extend(stored(fixture, member));
+            present.extend(stored(&self.fixture, member));
         }
+        let fixture = &mut self.fixture;
         fixture.start_nodes();
         fixture.run_for_secs(30);
         if leader(fixture).is_none() {
