@@ -494,4 +494,32 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "from_only_other_replica",
         },
     ),
+    (
+        &[Mutant {
+            name: "rewinds: an older sole replica ignores its uploaded records",
+            edits: &[edit(
+                "broker/replicas/src/tiering/recovery.rs",
+                "self.is_rewound",
+                "self.is_rewound && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "effects",
+            name: "sole_replica_with_older",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "rewinds: a run is stored without its substitutes",
+            edits: &[edit(
+                "broker/broker/src/cluster/lifecycle/last_run.rs",
+                "replicas.write_substitutes()",
+                "replicas.write_substitutes() || MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "not_stored_before_its",
+        },
+    ),
 ];

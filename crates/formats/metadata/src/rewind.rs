@@ -48,12 +48,18 @@ impl PartitionRegistration {
             && self.branch_epoch() <= self.leader_epoch
     }
 
+    /// Like [`Self::awaits_branch`], but only if there was a rewind since the last recorded branch.
+    #[must_use]
+    pub fn awaits_branch_of_rewind(&self) -> bool {
+        self.awaits_branch() && self.branches.latest().epoch < self.last_rewind.epoch
+    }
+
     /// Returns the branch of the current or last leader. An unclean election counts only once its
     /// branch is recorded, which the controllers of Kafka and earlier releases never do. Until then, a
     /// rewind is taken to have kept no records.
     #[must_use]
     pub fn current_branch(&self) -> LogBranch {
-        match self.awaits_branch() && self.branches.latest().epoch < self.last_rewind.epoch {
+        match self.awaits_branch_of_rewind() {
             true => LogBranch {
                 epoch: self.branch_epoch(),
                 ..LogBranch::default()

@@ -1,7 +1,9 @@
 //! Logs and checkpoint entries that an earlier move or restore has left in a log directory.
 
+use std::io::ErrorKind;
+
 use environment::Disk as _;
-use environment_sim::Crash;
+use environment_sim::{Crash, DiskFault, DiskOperation};
 use scenarios::{Fixture, TOPIC, TOPIC_RESOURCE};
 
 use crate::ledger::{leader, read_all, recover, setups, start_ledger, write};
@@ -288,7 +290,7 @@ fn checkpoints_of_substitute_do_not_apply_to_returning_log() {
         fixture.run_for_secs(65);
         let restart = |fixture: &mut Fixture, moves: &[(&str, &str)]| {
             match crashes {
-                true => fixture.cluster.crash(1, environment_sim::Crash::Process),
+                true => fixture.cluster.crash(1, Crash::Process),
                 false => fixture.stop_node(1),
             }
             moves
@@ -305,4 +307,25 @@ fn checkpoints_of_substitute_do_not_apply_to_returning_log() {
         restart(fixture, &[]);
         assert_eq!(read_all(fixture, 1), [0, 1, 3], "{count} {crashes}");
     }
+}
+
+#[test]
+fn run_is_not_stored_before_its_substitutes() {
+    let fixture = &mut start_with_old_duplicate();
+    let last_run = |it: &Fixture| {
+        it.disk(1)
+            .read("/data/highwater-last-run".as_ref())
+            .unwrap()
+    };
+    let before = last_run(fixture);
+    restart_with(fixture, "/data,/c", |it| {
+        it.disk(1).inject(DiskFault {
+            operation: DiskOperation::Write,
+            path_contains: "highwater-substitutes".into(),
+            error: ErrorKind::StorageFull,
+            times: u32::MAX,
+        })
+    });
+    assert!(fixture.is_serving(1));
+    assert_eq!(last_run(fixture), before);
 }

@@ -57,6 +57,8 @@ pub struct PartitionState {
     /// Transactions that are being verified with their coordinators.
     pub(super) verifications: Verifications,
     pub(super) in_doubt: InDoubt,
+    /// See [`metadata::PartitionRegistration::awaits_branch_of_rewind`].
+    pub(crate) is_rewound: bool,
     /// Whether the partition is no longer hosted. A thread that looked the partition up earlier
     /// must check this flag before it waits, because nothing would wake it.
     pub(crate) is_retired: bool,
@@ -116,6 +118,7 @@ impl HostedPartition {
             settings,
             verifications: Verifications::default(),
             in_doubt: InDoubt::default(),
+            is_rewound: false,
             is_retired: false,
             origin: LogOrigin::Other,
             may_complete_reassignment: false,

@@ -35,10 +35,10 @@ impl PartitionState {
 
     /// Returns whether a new leader's log may end below the uploaded records.
     pub(crate) fn may_lack_uploaded_records(&self, assignment: &Assignment) -> bool {
-        // Without the ELR feature, the election of the only replica is never marked as unclean.
+        // The only replica may have stayed in the ISR or the ELR, so its election is not unclean.
         let is_damaged_sole_replica = assignment.replicas.len() == 1
             && assignment.leader_epoch > LeaderEpoch(0)
-            && (self.log.log_end_offset() == Offset::ZERO || self.log.has_lost_files());
+            && (self.log.log_end_offset() == Offset::ZERO || self.is_rewound);
         self.waits_for_remote_storage()
             && (assignment.recovery == LeaderRecovery::Recovering || is_damaged_sole_replica)
     }

@@ -3,7 +3,7 @@
 //! a copy on a disk or in the store.
 
 use environment::Disk as _;
-use environment_sim::{Crash, DiskCopy};
+use environment_sim::{Crash, DiskCopy, SimDisk};
 use metadata::internal_topics::REMOTE_LOG_METADATA;
 use records::Batch;
 use scenarios::{STORES, Store, member_index, produce_request, seeds};
@@ -23,6 +23,8 @@ enum Mistake {
     RemovePartition,
     /// The files in that directory are removed on all brokers.
     EmptyPartition,
+    /// Those files are replaced with the ones in the backups.
+    RestorePartition,
     UnmountStore,
     UnmountAllStores,
     /// A second cluster starts from snapshots of all disks, and deletes the topic.
@@ -31,12 +33,13 @@ enum Mistake {
     DeclareRestore,
 }
 
-const MISTAKES: [Mistake; 9] = [
+const MISTAKES: [Mistake; 10] = [
     Mistake::WipeDisk,
     Mistake::RestoreDisk,
     Mistake::RemoveCatalogue,
     Mistake::RemovePartition,
     Mistake::EmptyPartition,
+    Mistake::RestorePartition,
     Mistake::UnmountStore,
     Mistake::UnmountAllStores,
     Mistake::StartClone,
@@ -116,7 +119,9 @@ impl History {
                     disk.remove_dir_all(path.as_ref()).expect("removed");
                 }
             }
-            Mistake::RemovePartition | Mistake::EmptyPartition => self.delete_replicas(mistake),
+            Mistake::RemovePartition | Mistake::EmptyPartition | Mistake::RestorePartition => {
+                self.delete_replicas(mistake)
+            }
             Mistake::DeclareRestore => {
                 self.stop(member);
                 self.fixture.declare_restore(member);
@@ -178,6 +183,15 @@ impl History {
             let disk = self.fixture.disk(member);
             for path in disk.files_below(directory.as_ref()) {
                 disk.remove_file(path.as_ref()).expect("removed");
+            }
+            if matches!(mistake, Mistake::RestorePartition) && disk.exists(directory.as_ref()) {
+                let backup = SimDisk::new();
+                backup.restore(&self.backups[member]);
+                for path in backup.files_below(directory.as_ref()) {
+                    let content = backup.read(path.as_ref()).expect("read");
+                    disk.write_atomically(path.as_ref(), &content)
+                        .expect("written");
+                }
             }
             if matches!(mistake, Mistake::RemovePartition) && disk.exists(directory.as_ref()) {
                 disk.remove_dir_all(directory.as_ref()).expect("removed");
@@ -288,5 +302,22 @@ fn tiered_records_outlast_random_mistakes() {
         for _ in 0..ROUNDS {
             history.run_round();
         }
+    }
+}
+
+#[test]
+fn sole_replica_with_older_directory_continues_after_uploaded_records() {
+    for store in STORES {
+        let mut history = History::start(1, store);
+        history.fixture.reassign(TOPIC, &[2]);
+        history
+            .fixture
+            .alter_config((TOPIC_RESOURCE, TOPIC), "min.insync.replicas", "1");
+        history.pause_and_write();
+        history.backups[1] = history.fixture.disk(1).copy();
+        (0..5).for_each(|_| history.pause_and_write());
+        history.delete_replicas(Mistake::RestorePartition);
+        assert!(history.acknowledged.len() > 3);
+        history.check_records();
     }
 }
