@@ -1,7 +1,8 @@
 //! Random histories in which the operator replaces partition directories with any earlier copy, so
 //! that the checkpoints describe another log. The topic is compacted, or its records get deleted.
 //!
-//! The brokers destroy no record that they find, and compaction brings no deleted key back.
+//! The brokers destroy no record that they find, compaction brings no deleted key back, and a group
+//! skips no record.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -14,6 +15,7 @@ use super::health::is_healthy;
 use crate::ledger::{
     Setup, has_unaccepted_rollback, leader, recover, set_aside, setups, start_ledger, stored,
 };
+use crate::restored_groups::{commit_offset, committed_offset};
 use crate::volumes::copy_log;
 
 const PROPERTIES: &str =
@@ -27,6 +29,8 @@ struct History {
     number: u8,
     /// The records that a client has deleted in any log.
     deleted: BTreeSet<u8>,
+    /// The records that the group has read.
+    read: BTreeSet<u8>,
     snapshots: BTreeMap<usize, DiskCopy>,
 }
 
@@ -46,13 +50,16 @@ impl History {
         ] {
             fixture.alter_config((TOPIC_RESOURCE, TOPIC), key, value);
         }
+        fixture.create_assigned_topic("__consumer_offsets", &[&[2]], &[]);
         fixture.run_for_secs(5);
+        commit_offset(&mut fixture, 0);
         Self {
             fixture,
             members: &[2, 3][..count],
             is_compacted,
             number: 0,
             deleted: BTreeSet::new(),
+            read: BTreeSet::new(),
             snapshots: BTreeMap::new(),
         }
     }
@@ -107,6 +114,30 @@ impl History {
             }
             assert_eq!(found, expected, "member {member}");
         }
+    }
+
+    fn consume(&mut self) {
+        let start = committed_offset(&mut self.fixture).0;
+        let keys = self.keys(leader(&self.fixture).expect("a leader"));
+        let (passed, mut next): (Vec<_>, Vec<_>) = keys.into_iter().partition(|it| it.1 < start);
+        assert!(
+            passed
+                .iter()
+                .all(|(it, _)| self.read.contains(it) || self.deleted.contains(it)),
+            "the group has passed {passed:?}, but read {:?}",
+            self.read
+        );
+        next.truncate(self.fixture.random_index(12));
+        if !is_healthy(&mut self.fixture) {
+            // A consumer stops at missing offsets.
+            next.clear();
+        }
+        self.read.extend(next.iter().map(|it| it.0));
+        if let Some((_, offset)) = next.last() {
+            commit_offset(&mut self.fixture, offset + 1);
+        }
+        // A copy is recognized only if a checkpoint has followed it.
+        self.fixture.run_for_secs(6);
     }
 
     /// Stops a member, and gives it a backup of its partition directory or of its whole disk.
@@ -181,10 +212,10 @@ impl History {
 fn replaced_partition_directory_keeps_its_records() {
     for (seed, setup) in seeds(2).flat_map(|seed| setups().map(move |it| (seed, it))) {
         let mut history = History::start(seed, setup);
-        history.write_and_delete();
-        for round in 0..6 {
-            history.replace_directories(round);
+        for round in 0..7 {
             history.write_and_delete();
+            history.consume();
+            history.replace_directories(round);
         }
     }
 }
