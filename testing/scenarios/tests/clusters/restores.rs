@@ -5,6 +5,7 @@ use std::path::Path;
 
 use bytes::Bytes;
 use environment::Disk;
+use environment::Write;
 use environment_sim::{Crash, DiskCopy};
 use protocol::ErrorCode;
 use protocol::messages::init_producer_id::InitProducerIdRequest;
@@ -505,4 +506,22 @@ fn running_brokers_exit_when_controller_has_lower_epoch() {
             .iter()
             .all(|member| it.exit_reason(*member).is_some())
     });
+}
+
+#[test]
+fn topic_without_its_config_znode_keeps_its_records() {
+    let properties = "log.retention.ms=20000\nlog.retention.check.interval.ms=1000\n";
+    let fixture = &mut start_ledger(1, setups().last().unwrap(), properties);
+    fixture.alter_config((TOPIC_RESOURCE, TOPIC), "cleanup.policy", "compact");
+    fixture.write_znode(Write::Delete {
+        path: format!("/config/topics/{TOPIC}"),
+        version: None,
+    });
+    fixture.stop_node(0);
+    fixture.run_for_secs(60);
+    assert_recovers_with(fixture, &[0]);
+    // The operator can set them again.
+    fixture.alter_config((TOPIC_RESOURCE, TOPIC), "retention.ms", "1000");
+    fixture.run_for_secs(60);
+    assert_eq!(stored(fixture, 1), [0; 0]);
 }

@@ -245,7 +245,33 @@ impl TreeReader<'_> {
                 self.records.push(record.into());
             }
         }
+        if extras_match_topic {
+            self.check_topic_config(name);
+        }
         Ok(())
+    }
+
+    /// Disables the retention of a topic whose settings are lost. It may have been compacted, or
+    /// had a longer retention than the default.
+    fn check_topic_config(&mut self, topic: &str) {
+        let path = format!("{}/{topic}", paths::TOPIC_CONFIGS);
+        if self.cache.contains_key(&path) {
+            return;
+        }
+        tracing::error!(
+            path,
+            "the znode with a topic's settings is missing, so its retention is unlimited: set \
+             them again with `highwater config set topic`"
+        );
+        for name in ["retention.ms", "retention.bytes"] {
+            let record = ConfigRecord {
+                resource_type: ConfigResourceType::TOPIC.0,
+                resource_name: topic.into(),
+                name: name.into(),
+                value: Some("-1".into()),
+            };
+            self.push(&path, record.into());
+        }
     }
 
     fn read_partition(
