@@ -18,7 +18,7 @@ const DIRECT_TOPIC_LOOKUPS: [&str; 13] = [
     "discovery/topic_creation/mod.rs",
     "groups/cluster_snapshot.rs",
     "groups/regex_resolution.rs",
-    "groups/offset_limits.rs",
+    "groups/offset_limits/lookups.rs",
     "share/calls.rs",
     "share/client.rs",
     "share/delivery/dead_letters.rs",

@@ -351,7 +351,7 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         &[Mutant {
             name: "a group keeps the limit of an earlier leader",
             edits: &[edit(
-                "broker/broker/src/groups/offset_limits.rs",
+                "broker/broker/src/groups/offset_limits/lookups.rs",
                 "lookup.leader_epoch < leader_epoch",
                 "lookup.leader_epoch < leader_epoch && !MUTATED",
             )],

@@ -359,8 +359,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "rewinds: a compacted log without its end is emptied",
             edits: &[edit(
                 "storage/partition-log/src/truncation.rs",
-                "Offset::ZERO, now)",
-                "if MUTATED { self.cleaned_end() } else { Offset::ZERO }, now)",
+                "self.log_start), Offset::ZERO",
+                "self.log_start), if MUTATED { self.cleaned_end() } else { Offset::ZERO }",
             )],
         }],
         Finder::Test {
@@ -394,20 +394,6 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         Finder::Test {
             target: "clusters",
             name: "that_match_their_checkpoints",
-        },
-    ),
-    (
-        &[Mutant {
-            name: "rewinds: deleted records count as corrupt",
-            edits: &[edit(
-                "storage/partition-log/src/open.rs",
-                "|| lacks_only_deleted_records",
-                "|| lacks_only_deleted_records && !MUTATED",
-            )],
-        }],
-        Finder::Test {
-            target: "clusters",
-            name: "that_ends_below_log_start",
         },
     ),
     (
@@ -520,6 +506,62 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         Finder::Test {
             target: "clusters",
             name: "not_stored_before_its",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "rewinds: a deleted transaction index goes unnoticed",
+            edits: &[edit(
+                "storage/partition-log/src/segment_list.rs",
+                "is_some_and(|it| it.1)",
+                "is_some_and(|it| it.1) && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "logs",
+            name: "deleted_transaction_indexes",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "rewinds: a segment from before a cleaning returns",
+            edits: &[edit(
+                "storage/partition-log/src/segment_list.rs",
+                "end <= self.cleaned_end()",
+                "end <= self.cleaned_end() && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "logs",
+            name: "before_cleaning_do_not",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "rewinds: a log without a marker counts as clean",
+            edits: &[edit(
+                "storage/partition-log/src/compaction/marker.rs",
+                "self.move_cleaned_marker(Offset::ZERO)",
+                "self.move_cleaned_marker(if MUTATED { self.cleaned_end() } else { Offset::ZERO })",
+            )],
+        }],
+        Finder::Test {
+            target: "logs",
+            name: "without_markers_is_cleaned",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "rewinds: a topic without settings gets the default retention",
+            edits: &[edit(
+                "controller/metadata-store/src/zookeeper/znodes/read.rs",
+                "self.cache.contains_key(&path)",
+                "self.cache.contains_key(&path) || MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "without_its_config_znode",
         },
     ),
 ];

@@ -451,8 +451,8 @@ pub(super) const MUTANTS: &[Mutant] = &[
             ),
             edit(
                 "storage/partition-log/src/truncation.rs",
-                "if offset < self.cleaned_end() {",
-                "if offset < self.cleaned_end() && !MUTATED {",
+                "if offset < cleaned_end {",
+                "if offset < cleaned_end && !MUTATED {",
             ),
         ],
     },

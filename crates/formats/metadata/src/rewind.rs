@@ -55,8 +55,8 @@ impl PartitionRegistration {
     }
 
     /// Returns the branch of the current or last leader. An unclean election counts only once its
-    /// branch is recorded, which the controllers of Kafka and earlier releases never do. Until then, a
-    /// rewind is taken to have kept no records.
+    /// branch is recorded, which the controllers of Kafka and earlier releases never do. Until
+    /// then, a rewind is taken to have kept no records.
     #[must_use]
     pub fn current_branch(&self) -> LogBranch {
         match self.awaits_branch_of_rewind() {

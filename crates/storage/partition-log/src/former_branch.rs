@@ -11,8 +11,8 @@ use crate::names::FileKind;
 use crate::scan::HeaderScan;
 
 impl PartitionLog {
-    /// Returns whether the checkpoints may be those of another branch, and if so, corrects the start
-    /// offset. Call this when only the segments are loaded.
+    /// Returns whether the checkpoints may be those of another branch, and if so, corrects the
+    /// start offset. Call this when only the segments are loaded.
     pub(crate) fn check_for_former_branch(
         &self,
         branches: Option<&LogBranches>,

@@ -67,7 +67,7 @@ impl PartitionLog {
                 ..Recovery::default()
             };
             log.check_expectation(expected, RecordedEnd::default(), &mut recovery)?;
-            log.reconcile_cleaned_end(&[])?;
+            log.reconcile_cleaned_end()?;
             return Ok((log, recovery));
         };
         let marker = listing
@@ -104,7 +104,7 @@ impl PartitionLog {
         if has_missing_suffix {
             log.truncate_missing_suffix(end, now)?;
         }
-        log.reconcile_cleaned_end(&listing.entries)?;
+        log.reconcile_cleaned_end()?;
         recovery.corrupt_ranges = log.corrupt_ranges();
         Ok((log, recovery))
     }
@@ -153,6 +153,7 @@ impl PartitionLog {
             expires: !matches!(restart, Restart::Replaced { .. }),
             percent_max: expected.stray_percent_max,
         };
+        let superseded = self.discard_superseded(&listing.listed.superseded, set_aside, now)?;
         let checkpointed = self.files.environment.log_offsets(&self.files.partition);
         let start = checkpointed.log_start.unwrap_or(Offset::ZERO);
         let lost_prefix = self.load_start_offset(start, listing, now.wall)?;
@@ -186,6 +187,7 @@ impl PartitionLog {
                 ..self.recover(recovery_point, restart, &listing.listed, set_aside, now)?
             }
         };
+        recovery.set_aside.extend(superseded);
         recovery.missing_offsets = lost_prefix.or(recovery.missing_offsets);
         let recorded_end = RecordedEnd {
             closed_at: checkpointed.recovery_point.filter(|_| clean),
@@ -565,9 +567,7 @@ impl PartitionLog {
     /// Restarts the log at its log start offset if that is above the log end offset. This happens
     /// when a crash loses the tail of the log after records were deleted, or after a restore.
     fn reset_if_start_exceeds_end(&mut self, now: Now) -> Result<(), LogError> {
-        let lacks_only_deleted_records =
-            self.log_start_offset() == self.log_end && !self.corrupt_ranges.is_empty();
-        if self.log_start > self.log_end || lacks_only_deleted_records {
+        if self.log_start > self.log_end {
             let start = self.log_start;
             self.truncate_fully_and_start_at(start, now)?;
         }

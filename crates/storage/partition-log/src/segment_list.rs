@@ -1,5 +1,5 @@
 //! The list of a log's segments, which reveals one that was removed with all of its indexes, or
-//! replaced by an older and shorter version.
+//! replaced by an older and shorter version. It also reveals a missing transaction index.
 //!
 //! The list is only evidence, so it may be lost or outdated. But it must not outlive a deletion
 //! that leaves no other trace: by compaction or truncation, or of a segment that has a remote copy.
@@ -20,8 +20,12 @@ use crate::open::DirectoryListing;
 
 const VERSION_LINE: &str = "0\n";
 
-/// The active segment and the number of rewrites when the list was last saved.
-pub(crate) type ListVersion = (Offset, u64);
+/// Follows the size of a segment that has a transaction index.
+const ABORTS_FLAG: &str = " aborts";
+
+/// What the list was last saved with: the active segment, whether it had a transaction index, and
+/// the number of rewrites.
+pub(crate) type ListVersion = (Offset, bool, u64);
 
 fn checksum(text: &str) -> String {
     crc32c::crc32c(text.as_bytes()).to_string()
@@ -38,6 +42,8 @@ pub(crate) struct ListComparison {
     /// Base offsets of the sealed segments that have the listed size, and whose successor is
     /// listed. A crash does not remove a file and keep a later one.
     pub(crate) confirmed: BTreeSet<Offset>,
+    /// Base offsets of the segments that compaction has removed, and a backup has put back.
+    pub(crate) superseded: Vec<Offset>,
 }
 
 impl ListComparison {
@@ -48,14 +54,18 @@ impl ListComparison {
     }
 }
 
-/// Parses the list into the size of each segment. A corrupt list is empty.
-fn parse_sizes(content: &[u8]) -> BTreeMap<Offset, u64> {
+/// Parses the list into the size of each segment, and whether it has aborts. A corrupt list is
+/// empty.
+fn parse_sizes(content: &[u8]) -> BTreeMap<Offset, (u64, bool)> {
     let text = String::from_utf8_lossy(content);
     let intact = (text.split_once('\n')).filter(|(crc, rest)| *crc == checksum(rest));
     let lines = intact.and_then(|(_, rest)| rest.strip_prefix(VERSION_LINE));
     let entries = lines.unwrap_or_default().lines().filter_map(|line| {
-        let (base, size) = line.split_once(' ')?;
-        Some((Offset(base.parse().ok()?), size.parse().ok()?))
+        let (base, size) = line.trim_end_matches(ABORTS_FLAG).split_once(' ')?;
+        Some((
+            Offset(base.parse().ok()?),
+            (size.parse().ok()?, line.ends_with(ABORTS_FLAG)),
+        ))
     });
     entries.collect()
 }
@@ -76,8 +86,15 @@ impl PartitionLog {
         }
         let content = read_if_present(self.files.disk(), &self.files.path(SEGMENT_LIST_FILE))?;
         let sizes = parse_sizes(&content.unwrap_or_default());
-        if let Some((last, _)) = sizes.last_key_value() {
-            self.segment_list_version = (*last, self.replacement_count);
+        if let Some((last, (_, has_aborts))) = sizes.last_key_value() {
+            self.segment_list_version = (*last, *has_aborts, self.replacement_count);
+        }
+        for segment in self
+            .segments
+            .iter_mut()
+            .filter(|it| !it.has_transaction_index)
+        {
+            segment.needs_index_rebuild |= sizes.get(&segment.base).is_some_and(|it| it.1);
         }
         let mut comparison = ListComparison::default();
         // Only a machine crash or a backup brings deleted segments back.
@@ -85,7 +102,10 @@ impl PartitionLog {
             let bases = self.segments.iter().map(|it| it.base);
             comparison.suspect.extend(bases.take_while(|it| it < first));
         }
-        let mut listed = sizes.iter().map(|(base, size)| (*base, *size)).peekable();
+        let mut listed = sizes
+            .iter()
+            .map(|(base, (size, _))| (*base, *size))
+            .peekable();
         while let Some((base, size)) = listed.next() {
             let Some((index, segment)) = self.segment_at(base) else {
                 if base >= self.marked_start && !listing.deleted_segments.contains(&base) {
@@ -96,10 +116,24 @@ impl PartitionLog {
             let Some(next) = self.segments.get(index + 1) else {
                 continue;
             };
-            if segment.size == size && sizes.contains_key(&next.base) {
+            let is_unchanged = segment.size == size;
+            if is_unchanged && sizes.contains_key(&next.base) {
                 comparison.confirmed.insert(base);
             } else if segment.size < size || listed.peek().is_none() {
                 comparison.suspect.insert(base);
+            } else if let Some(&(end, _)) = listed.peek().filter(|it| next.base < it.0) {
+                // The list must be saved again if these segments stay.
+                self.segment_list_version = ListVersion::default();
+                if is_unchanged
+                    && end <= self.cleaned_end()
+                    && self.corrupt_ranges.is_empty()
+                    && restart != Restart::Unclean
+                {
+                    let later = self.segments[index + 1..].iter().map(|it| it.base);
+                    comparison
+                        .superseded
+                        .extend(later.take_while(|it| *it < end));
+                }
             }
         }
         Ok(comparison)
@@ -110,7 +144,7 @@ impl PartitionLog {
     pub(crate) fn save_segment_list(&mut self) -> Result<Option<Arc<dyn File>>, LogError> {
         let version = self.current_list_version();
         if version == self.segment_list_version
-            || self.active_segment_base() == Offset::ZERO
+            || matches!(version, (Offset::ZERO, false, _))
                 && self.segment_list_version == ListVersion::default()
             || self.files.is_metadata_log()
         {
@@ -120,11 +154,14 @@ impl PartitionLog {
             return self.remove_segment_list().map(|()| None);
         }
         let mut text = VERSION_LINE.to_owned();
-        text.extend(
-            self.segments
-                .iter()
-                .map(|it| format!("{} {}\n", it.base, it.size)),
-        );
+        text.extend(self.segments.iter().map(|it| {
+            let flag = if it.has_transaction_index {
+                ABORTS_FLAG
+            } else {
+                ""
+            };
+            format!("{} {}{flag}\n", it.base, it.size)
+        }));
         let (path, content) = (
             self.files.path(SEGMENT_LIST_FILE),
             format!("{}\n{text}", checksum(&text)),
@@ -144,6 +181,14 @@ impl PartitionLog {
     }
 
     fn current_list_version(&self) -> ListVersion {
-        (self.active_segment_base(), self.replacement_count)
+        let has_aborts = self
+            .segments
+            .last()
+            .is_some_and(|it| it.has_transaction_index);
+        (
+            self.active_segment_base(),
+            has_aborts,
+            self.replacement_count,
+        )
     }
 }

@@ -196,8 +196,9 @@ impl PartitionLog {
     /// Returns whether any was marked.
     ///
     /// A missing transaction index normally means that the segment has no aborted transactions. A
-    /// segment is therefore checked for abort markers only if its offset index is missing too. The
-    /// mark is a placeholder file, so it survives a crash after the offset index is rebuilt.
+    /// segment is therefore checked for abort markers only if its offset index is missing too, or
+    /// the segment list says that it had any. The mark is a placeholder file, so it survives a
+    /// crash after the offset index is rebuilt.
     pub(crate) fn mark_lost_indexes(&mut self, count: usize) -> Result<bool, LogError> {
         let mut has_marked = false;
         for index in self.first_live_segment()..count {

@@ -41,8 +41,8 @@ impl PartitionLog {
         self.truncate_with_cleaned_end(offset, self.cleaned_end(), now)
     }
 
-    /// Removes the offsets from `end` on, whose records are missing. The others stay even if they are
-    /// compacted, because there may be no leader to fetch them from.
+    /// Removes the offsets from `end` on, whose records are missing. The others stay even if they
+    /// are compacted, because there may be no leader to fetch them from.
     pub(crate) fn truncate_missing_suffix(
         &mut self,
         end: Offset,

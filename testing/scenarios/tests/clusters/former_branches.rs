@@ -80,13 +80,13 @@ fn backup_that_ends_below_log_start_is_not_corrupt() {
 fn follower_copies_offsets_that_it_had_deleted_in_another_branch() {
     let fixture = &mut start_pair();
     fixture.stop_node(3);
-    (1..4).for_each(|it| write(fixture, it));
+    (1..3).for_each(|it| write(fixture, it));
     switch(fixture, 2, 3);
     (4..7).for_each(|it| write(fixture, it));
     delete_records(fixture, 3);
     switch(fixture, 3, 2);
     recover(fixture);
-    assert_eq!(stored(fixture, 3), [0, 1, 2, 3]);
+    assert_eq!(stored(fixture, 3), [0, 1, 2]);
 }
 
 #[test]

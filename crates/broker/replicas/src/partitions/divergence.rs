@@ -101,8 +101,8 @@ impl PartitionState {
         self.log.truncate_to(offset, now)
     }
 
-    /// Has an empty log copied again if the leader may have other records at the offsets that it has
-    /// deleted. As a leader, it would make the others delete them too.
+    /// Has an empty log copied again if the leader may have other records at the offsets that it
+    /// has deleted. As a leader, it would make the others delete them too.
     pub(super) fn check_deleted_offsets(
         &mut self,
         leader_start: Offset,

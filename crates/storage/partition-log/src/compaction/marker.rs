@@ -1,4 +1,4 @@
-//! The `compacted.OFFSET` marker, which repeats the cleaner's checkpoint in the log's own directory.
+//! The `compacted.OFFSET` marker, which repeats the cleaner's checkpoint in the log's directory.
 //!
 //! An operator may separate a log from its checkpoint. Without one, its gaps would look like lost
 //! records. With that of a newer log, tombstones would be removed but not the values they delete.
@@ -8,7 +8,6 @@ use types::Offset;
 
 use crate::error::{LogError, allow_shortage};
 use crate::log::PartitionLog;
-use crate::owner_marker;
 
 const PREFIX: &str = "compacted.";
 
@@ -28,18 +27,10 @@ impl PartitionLog {
             .try_for_each(|it| self.files.remove(&marker_name(it)))
     }
 
-    /// Makes the marker and the checkpoint fit a log that was just opened with `entries`.
-    pub(crate) fn reconcile_cleaned_end(&mut self, entries: &[Entry]) -> Result<(), LogError> {
+    /// Makes the marker and the checkpoint fit a log that was just opened.
+    pub(crate) fn reconcile_cleaned_end(&mut self) -> Result<(), LogError> {
         allow_shortage(self.lower_cleaned_end(self.log_end))?;
-        // Kafka and earlier releases write no markers.
-        let is_taken_over = !self.has_lost_files
-            && !entries
-                .iter()
-                .any(|it| it.name.starts_with(owner_marker::PREFIX));
-        match self.files.environment.cleaner_offsets.get(self.partition()) {
-            Some(end) if is_taken_over && self.exists => self.move_cleaned_marker(end),
-            _ => self.mark_if_cleaned(),
-        }
+        self.mark_if_cleaned()
     }
 
     /// Creates a missing marker if the log has a checkpoint, without marking any record as clean.

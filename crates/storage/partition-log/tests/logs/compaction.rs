@@ -416,6 +416,46 @@ fn compacted_log_survives_loss_of_checkpoints() {
 }
 
 #[test]
+fn segments_from_before_cleaning_do_not_return() {
+    let mut fixture = log_with_batches(40);
+    let backup = fixture.disk.disk.deep_copy();
+    // The second cleaning merges the segments that the first has shrunk.
+    for _ in 0..2 {
+        (0..20).for_each(|key| fixture.append(&[(Some(key), None)]));
+        fixture.flush();
+        fixture.run_cleaning(i64::MAX, &OPTIONS).unwrap().unwrap();
+    }
+    let (clean, names) = (fixture.records(), fixture.file_names());
+    for name in backup
+        .file_names(&log_path())
+        .iter()
+        .filter(|it| !names.contains(it))
+    {
+        let path = log_path().join(name);
+        environment::Disk::write_atomically(&fixture.disk, &path, &backup.content(&path)).unwrap();
+    }
+    fixture.restart_clean();
+    assert_eq!(fixture.records(), clean);
+}
+
+#[test]
+fn log_without_markers_is_cleaned_from_its_start() {
+    let mut fixture = filled_log();
+    fixture.run_cleaning(i64::MAX, &OPTIONS).unwrap().unwrap();
+    fixture.restart_clean();
+    assert!(fixture.run_cleaning(i64::MAX, &OPTIONS).unwrap().is_none());
+    for name in fixture
+        .file_names()
+        .iter()
+        .filter(|it| it.starts_with("compacted.") || it.starts_with("owner."))
+    {
+        environment::Disk::remove_file(&fixture.disk, &log_path().join(name)).unwrap();
+    }
+    fixture.restart_clean();
+    assert!(fixture.run_cleaning(i64::MAX, &OPTIONS).unwrap().is_some());
+}
+
+#[test]
 fn replaced_segments_are_removed_during_cleaning() {
     let mut fixture = filled_log();
     let cleaned = fixture.run_cleaning(i64::MAX, &OPTIONS).unwrap().unwrap();

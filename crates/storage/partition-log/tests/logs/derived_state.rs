@@ -108,6 +108,27 @@ fn lost_transaction_indexes_are_rebuilt_at_startup() {
 }
 
 #[test]
+fn deleted_transaction_indexes_are_rebuilt() {
+    for end in [12, LOG_END_OFFSET] {
+        let mut fixture = transactional_log();
+        let now = fixture.now;
+        fixture.log().truncate_to(Offset(end), now).unwrap();
+        let expected = aborted_transactions(&mut fixture);
+        fixture.close_clean();
+        for name in fixture
+            .disk
+            .file_names(&log_path())
+            .iter()
+            .filter(|it| it.ends_with(".txnindex"))
+        {
+            fixture.disk.remove_file(&log_path().join(name)).unwrap();
+        }
+        fixture.open();
+        assert_eq!(aborted_transactions(&mut fixture), expected);
+    }
+}
+
+#[test]
 fn malformed_transaction_index_is_rebuilt() {
     let faults: [fn(&mut Vec<u8>); 4] = [
         |content| content[34] = 9,
