@@ -21,6 +21,7 @@ mod permissions;
 mod provenance;
 mod removed_logs;
 mod restores;
+mod returning_files;
 mod rewinds;
 mod search;
 mod share_and_streams;

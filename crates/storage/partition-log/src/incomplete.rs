@@ -62,6 +62,13 @@ impl PartitionLog {
         self.has_lost_files
     }
 
+    /// Like [`Self::record_lost_files`], but durable only with the next flush.
+    pub fn note_lost_files(&mut self) -> Result<(), LogError> {
+        (self.has_lost_files, self.is_rebuilt) = (true, false);
+        self.flush_state.directory_changed = true;
+        self.create_empty_marker(LOST_FILES_MARKER).map(drop)
+    }
+
     /// Durably records that segment files were lost, because the next startup could no longer
     /// detect the loss.
     pub fn record_lost_files(&mut self) -> Result<(), LogError> {

@@ -90,7 +90,13 @@ impl PartitionLog {
         // Orphaned indexes and the segment list are the evidence of a lost segment, so change them
         // only after the loss is recorded.
         log.remove_orphans(&orphans)?;
-        log.save_segment_list()?;
+        if let Some(list) = log
+            .save_segment_list()?
+            .filter(|_| listing.listed.has_unlisted)
+        {
+            list.sync_data()
+                .context(|| "flushing a segment list".into())?;
+        }
         if needs_recovery {
             log.files.remove(NEEDS_RECOVERY_MARKER)?;
         }

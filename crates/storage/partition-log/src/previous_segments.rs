@@ -34,6 +34,11 @@ impl PartitionLog {
         self.previous_segments.sort_unstable();
     }
 
+    #[must_use]
+    pub fn has_previous_records(&self) -> bool {
+        self.previous_segments.len() > 1
+    }
+
     /// Returns the offset below which current segments must be kept as previous segments. If an
     /// unfinished copy is restarted, the existing previous segments already cover the higher
     /// offsets.

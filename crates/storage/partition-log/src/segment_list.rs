@@ -44,6 +44,9 @@ pub(crate) struct ListComparison {
     pub(crate) confirmed: BTreeSet<Offset>,
     /// Base offsets of the segments that compaction has removed, and a backup has put back.
     pub(crate) superseded: Vec<Offset>,
+    /// Whether there are segments between the listed ones. If they stay, the list must be replaced
+    /// durably, or they would later count as superseded.
+    pub(crate) has_unlisted: bool,
 }
 
 impl ListComparison {
@@ -122,13 +125,9 @@ impl PartitionLog {
             } else if segment.size < size || listed.peek().is_none() {
                 comparison.suspect.insert(base);
             } else if let Some(&(end, _)) = listed.peek().filter(|it| next.base < it.0) {
-                // The list must be saved again if these segments stay.
+                comparison.has_unlisted = true;
                 self.segment_list_version = ListVersion::default();
-                if is_unchanged
-                    && end <= self.cleaned_end()
-                    && self.corrupt_ranges.is_empty()
-                    && restart != Restart::Unclean
-                {
+                if is_unchanged && end <= self.cleaned_end() && self.corrupt_ranges.is_empty() {
                     let later = self.segments[index + 1..].iter().map(|it| it.base);
                     comparison
                         .superseded

@@ -86,6 +86,7 @@ fn follower_copies_offsets_that_it_had_deleted_in_another_branch() {
     delete_records(fixture, 3);
     switch(fixture, 3, 2);
     recover(fixture);
+    fixture.run_for_secs(10);
     assert_eq!(stored(fixture, 3), [0, 1, 2]);
 }
 
@@ -98,10 +99,10 @@ fn empty_follower_does_not_keep_start_offset_of_another_branch() {
     fixture.stop_node(3);
     start_on(fixture, 2, "/empty");
     elect_uncleanly(fixture, 1);
-    (1..3).for_each(|it| write(fixture, it));
+    write(fixture, 1);
     recover(fixture);
     fixture.run_for_secs(10);
-    assert_eq!(stored(fixture, 3), [1, 2]);
+    assert_eq!(stored(fixture, 3), [1]);
 }
 
 /// Writes each record to a segment of its own, and waits until they are compacted.
@@ -135,6 +136,21 @@ fn compacted_follower_sets_aside_all_its_branches() {
     }
     recover(fixture);
     assert_eq!(set_aside(fixture, 2), [0, 1, 2, 5, 6]);
+}
+
+#[test]
+fn compacted_follower_deletes_its_old_segments_after_copy() {
+    let fixture = &mut start_pair();
+    fixture.stop_node(3);
+    write_compacted(fixture, &[1, 2, 3]);
+    switch(fixture, 2, 3);
+    recover(fixture);
+    let files = fixture.disk(2).files_below("/data".as_ref());
+    assert!(
+        !files.iter().any(|it| it.ends_with(".previous")),
+        "{files:?}"
+    );
+    assert_eq!(set_aside(fixture, 2), [1, 2, 3]);
 }
 
 #[test]

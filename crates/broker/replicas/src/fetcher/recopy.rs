@@ -32,6 +32,10 @@ impl Replicas {
         let has_source = registration.has_other_leader(id);
         let intact_copies = self.count_successors(&self.shared.image.load(), registration);
         let mut state = hosted.lock();
+        if let Err(error) = state.set_interrupted_copy_aside(cx.now) {
+            cx.effects.note_disk_failure(hosted, &error);
+            return true;
+        }
         // If two other replicas are intact, a corrupt leader can be repaired without the old
         // segments, so delete them to make room for the copy.
         if intact_copies >= 2
@@ -134,7 +138,7 @@ impl Replicas {
     fn begin_copy(&self, cx: &mut Context<'_>, hosted: &Arc<HostedPartition>, reason: CopyReason) {
         let started = hosted.change(cx.now, &mut cx.effects, |state| {
             let started = state.replica.follower().is_some().then(|| {
-                state.copy_epoch = state.replica.leader_epoch();
+                (state.copy_epoch, state.copy_end) = (state.replica.leader_epoch(), Offset::MAX);
                 let emptied = state.log.begin_copy(state.copy_epoch, cx.now);
                 let (start, end) = (state.log.log_start_offset(), state.log.log_end_offset());
                 state.replica.on_truncated(start, end);

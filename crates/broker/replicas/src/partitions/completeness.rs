@@ -56,7 +56,9 @@ impl PartitionState {
 
     /// Returns whether the log is being copied again, or needs to be.
     pub(crate) fn needs_copy(&self) -> bool {
-        self.is_incomplete() || matches!(self.completeness, Completeness::Differs(_))
+        self.is_incomplete()
+            || self.is_copy_interrupted
+            || matches!(self.completeness, Completeness::Differs(_))
     }
 
     /// Returns whether the fetched batches may be appended. Returns `false` if the leader may have
@@ -109,14 +111,10 @@ impl PartitionState {
         fetched: &FetchedData,
         last_unclean: LeaderEpoch,
     ) -> Result<(), LogError> {
-        if last_unclean > self.copy_epoch
-            && let Some(path) = self.log.set_aside_previous_segments(now)?
-        {
-            tracing::error!(
-                name: "an unclean election interrupted a copy", partition = %self.log.partition(),
-                "the new leader may lack records that this replica had before it was copied again: \
-                 read them with `highwater storage strays read {}`", path.display()
-            );
+        self.is_copy_interrupted =
+            last_unclean > self.copy_epoch && self.log.has_previous_records();
+        if self.is_copy_interrupted {
+            return Ok(());
         }
         // The leader validates the last batch's epoch only in its next response. An idle partition
         // gets no such response, so do not wait for it once the log has caught up.
@@ -125,7 +123,27 @@ impl PartitionState {
             true => end,
             false => fetched.fetch_offset,
         };
-        self.log.drop_previous_below(confirmed, now)
+        let below = if confirmed >= self.copy_end {
+            Offset::MAX
+        } else {
+            confirmed
+        };
+        self.log.drop_previous_below(below, now)
+    }
+
+    /// Sets the old segments aside if an unclean election has interrupted their copy (blocking).
+    pub(crate) fn set_interrupted_copy_aside(&mut self, now: Now) -> Result<(), LogError> {
+        if self.is_copy_interrupted
+            && let Some(path) = self.log.set_aside_previous_segments(now)?
+        {
+            tracing::error!(
+                name: "an unclean election interrupted a copy", partition = %self.log.partition(),
+                "the new leader may lack records that this replica had before it was copied again: \
+                 read them with `highwater storage strays read {}`", path.display()
+            );
+        }
+        self.is_copy_interrupted = false;
+        Ok(())
     }
 
     /// Compares the log with the leader's after an append, and returns the log start offset that

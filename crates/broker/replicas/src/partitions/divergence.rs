@@ -89,32 +89,33 @@ impl PartitionState {
         offset: Offset,
         elections: Elections,
     ) -> Result<(), LogError> {
-        if offset <= self.log.log_start_offset() && self.may_be_other_branch(elections)? {
-            // The leader may have other records at the offsets that this log has deleted.
-            return self.log.truncate_to(Offset::ZERO, now);
-        }
         if offset < self.log.cleaned_end() && self.may_be_other_branch(elections)? {
             // The whole log must be replaced, but the leader's may be corrupt.
-            self.copy_epoch = self.replica.leader_epoch();
+            (self.copy_epoch, self.copy_end) = (self.replica.leader_epoch(), offset);
             return self.log.begin_copy(self.copy_epoch, now);
         }
         self.log.truncate_to(offset, now)
     }
 
-    /// Has an empty log copied again if the leader may have other records at the offsets that it
-    /// has deleted. As a leader, it would make the others delete them too.
+    pub(super) fn has_deleted_all_records(&self) -> bool {
+        let start = self.log.log_start_offset();
+        start > Offset::ZERO && start == self.log.log_end_offset()
+    }
+
+    /// Marks an empty log for a new copy if the leader may have other records at the offsets that
+    /// it has deleted. As a leader, it would make the others delete them too.
     pub(super) fn check_deleted_offsets(
         &mut self,
         leader_start: Offset,
         elections: Elections,
     ) -> Result<(), LogError> {
         let start = self.log.log_start_offset();
-        if start == self.log.log_end_offset()
+        if self.has_deleted_all_records()
             && (Offset::ZERO..start).contains(&leader_start)
             && !self.log.has_lost_files()
             && self.may_be_other_branch(elections)?
         {
-            self.log.record_lost_files()?;
+            self.log.note_lost_files()?;
         }
         Ok(())
     }

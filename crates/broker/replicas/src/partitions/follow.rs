@@ -276,7 +276,9 @@ impl PartitionState {
     /// Returns the high watermark for a fetch. The leader omits an idle partition from its response
     /// if that is current, but only a response shows that a doubtful log is complete.
     fn reported_high_watermark(&self, leader: BrokerId) -> Offset {
-        let is_doubtful = self.is_incomplete() || self.origin == LogOrigin::MissingDirectory;
+        let is_doubtful = self.is_incomplete()
+            || self.origin == LogOrigin::MissingDirectory
+            || self.has_deleted_all_records();
         match is_doubtful && self.checked_leader != Some(leader) {
             true => Offset::NONE,
             false => self.replica.offsets().high_watermark,

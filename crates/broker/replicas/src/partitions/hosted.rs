@@ -73,6 +73,10 @@ pub struct PartitionState {
     pub(super) unclean_epoch: LeaderEpoch,
     /// The leader epoch in which the log was last emptied to be copied again, if that is known.
     pub(crate) copy_epoch: LeaderEpoch,
+    /// The offset from which the records that this copy replaces are set aside already.
+    pub(crate) copy_end: Offset,
+    /// Whether an unclean election has followed that epoch, and the old segments must be set aside.
+    pub(super) is_copy_interrupted: bool,
     /// Whether this replica may be elected even though it has lost files, because the partition has
     /// no leader.
     pub(crate) is_last_resort_leader: bool,
@@ -119,6 +123,8 @@ impl HostedPartition {
             verifications: Verifications::default(),
             in_doubt: InDoubt::default(),
             is_rewound: false,
+            copy_end: Offset::MAX,
+            is_copy_interrupted: false,
             is_retired: false,
             origin: LogOrigin::Other,
             may_complete_reassignment: false,

@@ -434,7 +434,8 @@ fn segments_from_before_cleaning_do_not_return() {
         let path = log_path().join(name);
         environment::Disk::write_atomically(&fixture.disk, &path, &backup.content(&path)).unwrap();
     }
-    fixture.restart_clean();
+    (fixture.log, fixture.directory) = (None, None);
+    fixture.open();
     assert_eq!(fixture.records(), clean);
 }
 

@@ -1,0 +1,245 @@
+//! Bugs in the handling of files that an operator has removed, or put back from another copy.
+
+use super::catalog::Finder;
+use super::edits::{Mutant, edit};
+
+pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
+    (
+        &[Mutant {
+            name: "files: a returning log gets the checkpoints of its substitute",
+            edits: &[edit(
+                "storage/partition-log/src/former_branch.rs",
+                "end <= fork",
+                "end <= fork || MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "checkpoints_of_substitute",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "files: a compacted log without its end is emptied",
+            edits: &[edit(
+                "storage/partition-log/src/truncation.rs",
+                "self.log_start), Offset::ZERO",
+                "self.log_start), if MUTATED { self.cleaned_end() } else { Offset::ZERO }",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "replaced_partition_directory",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "files: a restored log keeps the cleaner's checkpoint",
+            edits: &[edit(
+                "storage/partition-log/src/compaction/mod.rs",
+                ".min(self.marked_cleaned_end)",
+                ".min(if MUTATED { cleaned } else { self.marked_cleaned_end })",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "replaced_partition_directory",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "files: a log of a former branch stays in the ISR",
+            edits: &[edit(
+                "broker/replicas/src/partitions/origin.rs",
+                "partition.replicas.len() > 1",
+                "partition.replicas.len() > 1 && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "that_match_their_checkpoints",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "files: a follower keeps the start offset of another branch",
+            edits: &[edit(
+                "broker/replicas/src/partitions/divergence.rs",
+                "start > Offset::ZERO",
+                "start > Offset::ZERO && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "deleted_in_another_branch",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "files: an empty log keeps a corrupt range",
+            edits: &[edit(
+                "storage/partition-log/src/corruption.rs",
+                "range.offsets.start.max(start) < end",
+                "range.offsets.start.max(if MUTATED { Offset::ZERO } else { start }) < end",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "that_ends_below_log_start",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "files: a compacted follower sets aside only its last branch",
+            edits: &[edit(
+                "broker/replicas/src/partitions/follow.rs",
+                "offset < self.log.cleaned_end()",
+                "offset < self.log.cleaned_end() && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "sets_aside_all_its_branches",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "files: an empty follower keeps its start offset",
+            edits: &[edit(
+                "broker/replicas/src/partitions/divergence.rs",
+                "self.has_deleted_all_records()",
+                "self.has_deleted_all_records() && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "empty_follower_does_not",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "files: a compacted follower deletes its segments at once",
+            edits: &[edit(
+                "broker/replicas/src/partitions/divergence.rs",
+                "offset < self.log.cleaned_end()",
+                "offset < self.log.cleaned_end() && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "that_its_new_leader_lacks",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "files: a missing compacted segment is not copied",
+            edits: &[edit(
+                "broker/replicas/src/disks/repair.rs",
+                "hosted.log.is_missing(fetch.fetch_offset)",
+                "hosted.log.is_missing(fetch.fetch_offset) && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "from_only_other_replica",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "files: an older sole replica ignores its uploaded records",
+            edits: &[edit(
+                "broker/replicas/src/tiering/recovery.rs",
+                "self.is_rewound",
+                "self.is_rewound && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "effects",
+            name: "sole_replica_with_older",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "files: a run is stored without its substitutes",
+            edits: &[edit(
+                "broker/broker/src/cluster/lifecycle/last_run.rs",
+                "replicas.write_substitutes()",
+                "replicas.write_substitutes() || MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "not_stored_before_its",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "files: a deleted transaction index goes unnoticed",
+            edits: &[edit(
+                "storage/partition-log/src/segment_list.rs",
+                "is_some_and(|it| it.1)",
+                "is_some_and(|it| it.1) && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "logs",
+            name: "deleted_transaction_indexes",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "files: a segment from before a cleaning returns",
+            edits: &[edit(
+                "storage/partition-log/src/segment_list.rs",
+                "end <= self.cleaned_end()",
+                "end <= self.cleaned_end() && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "logs",
+            name: "before_cleaning_do_not",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "files: a log without a marker counts as clean",
+            edits: &[edit(
+                "storage/partition-log/src/compaction/marker.rs",
+                "self.move_cleaned_marker(Offset::ZERO)",
+                "self.move_cleaned_marker(if MUTATED { self.cleaned_end() } else { Offset::ZERO })",
+            )],
+        }],
+        Finder::Test {
+            target: "logs",
+            name: "without_markers_is_cleaned",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "files: a topic without settings gets the default retention",
+            edits: &[edit(
+                "controller/metadata-store/src/zookeeper/znodes/read.rs",
+                "self.cache.contains_key(&path)",
+                "self.cache.contains_key(&path) || MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "without_its_config_znode",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "files: a copy keeps the segments that are set aside",
+            edits: &[edit(
+                "broker/replicas/src/partitions/completeness.rs",
+                "confirmed >= self.copy_end",
+                "confirmed >= self.copy_end && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "old_segments_after_copy",
+        },
+    ),
+];
