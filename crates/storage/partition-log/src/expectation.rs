@@ -18,6 +18,7 @@ pub struct ExpectedLog<'a> {
     pub topic_id: Option<TopicId>,
     /// An offset that the log must reach, in addition to those in its directory's checkpoints.
     pub end_min: Offset,
+    /// The partition's branches, which show whether the checkpoints may describe another log.
     pub branches: Option<&'a LogBranches>,
     /// Whether missing offsets at the end are removed. Otherwise they count as corrupt.
     pub truncates_missing_end: bool,

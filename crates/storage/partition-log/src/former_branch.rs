@@ -24,13 +24,15 @@ impl PartitionLog {
         let checkpointed = environment.log_offsets(name);
         let epochs = self.read_epoch_checkpoint()?.unwrap_or_default();
         let fork_of = |epoch| branches.fork(LogVersion::at(epoch));
-        let stored_epoch = epochs.latest().map(|it| it.epoch).unwrap_or_default();
-        if checkpointed.log_start.max(checkpointed.recovery_point) <= Some(fork_of(stored_epoch)) {
+        let stored_epoch = epochs.latest().map(|it| it.epoch);
+        if checkpointed.log_start.max(checkpointed.recovery_point)
+            <= Some(fork_of(stored_epoch.unwrap_or_default()))
+        {
             return Ok(false);
         }
         // After a crash, the stored epochs may be behind.
         let (epoch, end) = self.read_last_batch()?;
-        let fork = fork_of(epoch.max(stored_epoch));
+        let fork = epoch.max(stored_epoch).map_or(Offset::MAX, fork_of);
         if end <= fork {
             return Ok(false);
         }
@@ -47,17 +49,17 @@ impl PartitionLog {
     }
 
     /// Returns the epoch of the last readable batch and the end offset, without using the indexes.
-    fn read_last_batch(&self) -> Result<(LeaderEpoch, Offset), LogError> {
+    fn read_last_batch(&self) -> Result<(Option<LeaderEpoch>, Offset), LogError> {
         let Some(segment) = self.segments.iter().rfind(|it| it.size > 0) else {
-            return Ok((LeaderEpoch::NONE, self.segment_base(0)));
+            return Ok((None, self.segment_base(0)));
         };
         let mut scan = HeaderScan::new(self.files.open(segment.base, FileKind::Log)?, segment.size);
-        let (mut position, mut epoch, mut end) = (0, LeaderEpoch::NONE, segment.base);
+        let (mut position, mut epoch, mut end) = (0, None, segment.base);
         while position < segment.size
             && let Ok(header) = scan.read_at(position, segment.base, end)?
         {
             position += header.size_in_bytes() as u64;
-            (epoch, end) = (header.leader_epoch, header.next_offset());
+            (epoch, end) = (Some(header.leader_epoch), header.next_offset());
         }
         self.files.release(segment.base, FileKind::Log);
         Ok((epoch, end))

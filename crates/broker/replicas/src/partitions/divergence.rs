@@ -89,7 +89,10 @@ impl PartitionState {
         offset: Offset,
         elections: Elections,
     ) -> Result<(), LogError> {
-        if offset < self.log.cleaned_end() && self.may_be_other_branch(elections)? {
+        if offset < self.log.cleaned_end()
+            && !self.log.has_previous_records()
+            && self.may_be_other_branch(elections)?
+        {
             // The whole log must be replaced, but the leader's may be corrupt.
             (self.copy_epoch, self.copy_end) = (self.replica.leader_epoch(), offset);
             return self.log.begin_copy(self.copy_epoch, now);
