@@ -8,12 +8,15 @@ use std::time::Duration;
 use broker::{Broker, BrokerParts, StartError, Voter, directory_failure};
 use controller::{Controller, ControllerSettings};
 use environment::{Endpoint, Output};
+use metadata::HistoryStamp;
 use metadata::internal_topics::{CLUSTER_METADATA, CLUSTER_METADATA_ID};
 use metadata_store::{BrokerAddress, MigrationSettings, ZookeeperSettings};
-use partition_log::{LogConfig, LogDirectory, LogError, OpenedDirectories, PartitionLog};
+use partition_log::{
+    ExpectedLog, LogConfig, LogDirectory, LogError, OpenedDirectories, PartitionLog,
+};
 use settings::{BrokerConfig, Listener, SecurityProtocol, ZookeeperConfig};
 use timeline::Timeline;
-use types::{BrokerId, Now, PartitionIndex, TopicName, TopicPartition};
+use types::{BrokerId, Now, PartitionIndex, Timestamp, TopicName, TopicPartition};
 
 use crate::NodeEnvironment;
 use crate::assembly::{AssemblyError, random_id};
@@ -44,8 +47,16 @@ pub(crate) fn open_metadata_log(
         retention_bytes: None,
         ..config
     });
-    let opened =
-        directory.open_metadata_log(&metadata_partition(), CLUSTER_METADATA_ID, config, now);
+    let stamp = directory
+        .initial_history_stamp()
+        .and_then(HistoryStamp::parse);
+    let expected = ExpectedLog {
+        topic_id: Some(CLUSTER_METADATA_ID),
+        // The log may have been restored without the checkpoints.
+        truncates_missing_end: stamp.is_some_and(|it| it.declared_at != Timestamp::NONE),
+        ..ExpectedLog::default()
+    };
+    let opened = directory.open_metadata_log(&metadata_partition(), expected, config, now);
     Ok(opened?.0)
 }
 

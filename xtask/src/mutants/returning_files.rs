@@ -242,4 +242,18 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "old_segments_after_copy",
         },
     ),
+    (
+        &[Mutant {
+            name: "files: a restored metadata log gets the later start offset",
+            edits: &[edit(
+                "storage/partition-log/src/lost_segments.rs",
+                "if is_own",
+                "if is_own || MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "backup_of_its_metadata",
+        },
+    ),
 ];

@@ -452,7 +452,7 @@ impl LogDirectory {
     pub fn open_metadata_log(
         &self,
         partition: &TopicPartition,
-        topic_id: TopicId,
+        expected: ExpectedLog<'_>,
         config: Arc<LogConfig>,
         now: Now,
     ) -> Result<(PartitionLog, Recovery), LogError> {
@@ -462,14 +462,7 @@ impl LogDirectory {
             Restart::Clean { .. } | Restart::Replaced { .. } | Restart::Copied => Restart::Unclean,
             other_restart => other_restart,
         };
-        PartitionLog::open(
-            environment,
-            partition,
-            Some(topic_id).into(),
-            config,
-            restart,
-            now,
-        )
+        PartitionLog::open(environment, partition, expected, config, restart, now)
     }
 
     /// Writes the checkpoints and the clean shutdown marker, and releases the directory.

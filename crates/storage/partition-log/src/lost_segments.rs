@@ -49,6 +49,12 @@ pub(crate) fn find_deleted_segments(entries: &[Entry]) -> Vec<Offset> {
         .collect()
 }
 
+/// Parses the name of a metadata snapshot, which is `OFFSET-EPOCH.checkpoint`.
+fn snapshot_end(name: &str) -> Option<Offset> {
+    let (offset, _) = name.strip_suffix(".checkpoint")?.split_once('-')?;
+    offset.parse().ok().map(Offset)
+}
+
 impl PartitionLog {
     /// Sets the start offsets of a log that is being opened. If its oldest segments are lost, the
     /// log still starts with their offsets, which are returned.
@@ -61,7 +67,18 @@ impl PartitionLog {
         let first = self.segment_base(0);
         self.log_start = checkpointed.max(first);
         if self.files.is_metadata_log() {
-            return Ok(self.find_lost_prefix(&listing.possibly_lost_segments, checkpointed));
+            // Without a snapshot that covers it, the offset is not that of this copy of the log.
+            let is_own = listing
+                .entries
+                .iter()
+                .any(|it| snapshot_end(&it.name) >= Some(checkpointed));
+            let start = if is_own {
+                checkpointed
+            } else {
+                checkpointed.min(first)
+            };
+            self.log_start = start.max(first);
+            return Ok(self.find_lost_prefix(&listing.possibly_lost_segments, start));
         }
         let start = checkpointed.max(self.marked_start.min(first));
         let mut lost = self.find_lost_prefix(&listing.possibly_lost_segments, start);

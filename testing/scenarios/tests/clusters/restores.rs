@@ -4,8 +4,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use bytes::Bytes;
-use environment::Disk;
-use environment::Write;
+use environment::{Disk, Write};
 use environment_sim::{Crash, DiskCopy};
 use protocol::ErrorCode;
 use protocol::messages::init_producer_id::InitProducerIdRequest;
@@ -19,6 +18,7 @@ use crate::ledger::{
     has_unaccepted_rollback, leader, read_all, recover, set_aside, setups, start_ledger, stored,
     write,
 };
+use crate::volumes::copy_files;
 
 fn quorum_setups() -> impl Iterator<Item = Setup> {
     setups().take(2)
@@ -524,4 +524,28 @@ fn topic_without_its_config_znode_keeps_its_records() {
     fixture.alter_config((TOPIC_RESOURCE, TOPIC), "retention.ms", "1000");
     fixture.run_for_secs(60);
     assert_eq!(stored(fixture, 1), [0; 0]);
+}
+
+#[test]
+fn combined_node_starts_with_backup_of_its_metadata_log() {
+    let properties = "metadata.log.max.record.bytes.between.snapshots=2000\nmetadata.log.segment.ms=1500\n\
+                      metadata.max.retention.ms=1000\n";
+    let fixture = &mut Fixture::with_seed(1, scenarios::Layout::Combined(1), properties);
+    fixture.start();
+    fixture.create_assigned_topic(TOPIC, &[&[1]], &[]);
+    fixture.stop_node(0);
+    let path = "/data/__cluster_metadata-0";
+    copy_files(fixture, 0, path, "/backup");
+    recover(fixture);
+    for number in 0..60 {
+        fixture.create_assigned_topic(&format!("t{number}"), &[&[1]], &[]);
+        fixture.run_for_secs(1);
+    }
+    write(fixture, 1);
+    fixture.stop_node(0);
+    fixture.disk(0).remove_dir_all(path.as_ref()).unwrap();
+    copy_files(fixture, 0, "/backup", path);
+    fixture.declare_restore(0);
+    recover(fixture);
+    assert_eq!(stored(fixture, 0), [1]);
 }

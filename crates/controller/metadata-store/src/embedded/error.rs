@@ -20,8 +20,7 @@ pub enum EmbeddedError {
     #[error(
         "{} lacks a snapshot: its log begins at offset {log_start}, but its newest snapshot ends \
          before offset {snapshot_end}. Restore the missing .checkpoint file, or move the directory \
-         away, so that this controller copies the metadata from the others. If there are no \
-         others, restore its whole parent directory from a backup",
+         away, so that this controller copies the metadata from the others",
         directory.display()
     )]
     MissingSnapshot {

@@ -89,7 +89,8 @@ fn open_controller(id: BrokerId, env: &SimEnvironment) -> ControllerNode {
         ..LogConfig::default()
     };
     let topic_id = Uuid::from_u128(1);
-    let opened = directory.open_metadata_log(&partition, topic_id, Arc::new(config), now);
+    let opened =
+        directory.open_metadata_log(&partition, Some(topic_id).into(), Arc::new(config), now);
     let (log, _) = opened.expect("a log");
     let mut incarnation = [0; 16];
     env.entropy.fill(&mut incarnation);
