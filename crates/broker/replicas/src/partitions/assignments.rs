@@ -141,7 +141,7 @@ impl Replicas {
                 cx.effects.failed_directories.push(failure);
             }
         }
-        self.update_reports(&hosted, after, epoch_ahead, cx.now.wall);
+        self.update_reports(&hosted, change, epoch_ahead, cx.now.wall);
         let (now, broker_id) = (cx.now.instant, self.shared.id);
         self.elr_ages
             .update(now, broker_id, (topic_id, index), change);
@@ -157,20 +157,21 @@ impl Replicas {
         }
     }
 
-    /// Updates what heartbeats report about a replica that has just applied `partition`.
+    /// Updates what heartbeats report about a replica that has just applied `change`.
     fn update_reports(
         &self,
         hosted: &HostedPartition,
-        partition: &PartitionRegistration,
+        change: &PartitionChange,
         epoch_ahead: Option<LeaderEpoch>,
         now: Timestamp,
     ) {
         let (local, key) = (self.shared.id, (hosted.topic_id, hosted.name.partition));
+        let partition = &change.after;
         self.substitutes.update(local, hosted, partition);
         self.substitutes.check_branch(local, hosted, partition);
         self.log_reports
             .update(local, hosted, partition, epoch_ahead, &self.substitutes);
-        self.branch_reports.update(local, key, partition, now);
+        self.branch_reports.update(local, key, change, now);
     }
 
     /// Stops hosting a partition. The log is deleted only if a metadata record removed the replica.

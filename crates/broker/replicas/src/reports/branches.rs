@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use metadata::{LeaderRecoveryState, PartitionRegistration};
+use metadata::{LeaderRecoveryState, PartitionChange};
 use protocol::messages::broker_heartbeat::PartitionBranch;
 use types::{BrokerId, LeaderEpoch, Timestamp};
 
@@ -27,16 +27,17 @@ impl BranchReports {
         &self,
         local: BrokerId,
         key: PartitionKey,
-        partition: &PartitionRegistration,
+        change: &PartitionChange,
         now: Timestamp,
     ) {
+        let partition = &change.after;
         // An earlier report would invalidate the request that ends the recovery.
         let is_recovered = partition.leader_recovery_state == LeaderRecoveryState::Recovered;
         if partition.leader == local && is_recovered && partition.awaits_branch() {
             let (due, epoch) = (&mut locked(&self.due), partition.branch_epoch());
             if due.get(&key).is_none_or(|(known, _)| *known != epoch) {
                 // An earlier release may have begun the branch long ago.
-                let time = if partition.leader_epoch == epoch {
+                let time = if partition.leader_epoch == epoch && change.before.is_some() {
                     now
                 } else {
                     Timestamp::NONE
@@ -97,21 +98,32 @@ impl Replicas {
 
 #[cfg(test)]
 mod tests {
+    use std::sync::Arc;
+
+    use metadata::PartitionRegistration;
     use types::{PartitionIndex, TopicId};
 
     use super::*;
 
     #[test]
     fn only_first_leader_dates_its_branch() {
-        for (epoch, expected) in [(3, Timestamp(10)), (4, Timestamp::NONE)] {
+        for (epoch, was_running, expected) in [
+            (3, true, Timestamp(10)),
+            (3, false, Timestamp::NONE),
+            (4, true, Timestamp::NONE),
+        ] {
             let (reports, key) = (BranchReports::default(), (TopicId::ZERO, PartitionIndex(0)));
             let partition = PartitionRegistration {
                 leader_epoch: LeaderEpoch(epoch),
                 last_unclean_epoch: Some(LeaderEpoch(3)),
                 ..PartitionRegistration::default()
             };
+            let change = PartitionChange {
+                before: was_running.then(Arc::default),
+                after: partition.into(),
+            };
             for now in [10, 20] {
-                reports.update(partition.leader, key, &partition, Timestamp(now));
+                reports.update(change.after.leader, key, &change, Timestamp(now));
             }
             assert_eq!(locked(&reports.due)[&key], (LeaderEpoch(3), expected));
         }
