@@ -68,11 +68,19 @@ impl PartitionLog {
                 copied: 0,
             })
             .collect();
-        let kept =
-            allow_shortage(self.set_aside_blocking(pieces, self.segment_end(last), options, now))?;
+        // They may instead have been missing when the list was written.
+        let options = SetAsideOptions {
+            expires: false,
+            ..options
+        };
+        let kept = self.set_aside_blocking(pieces, self.segment_end(last), options, now);
+        let kept = allow_shortage(kept)?.flatten();
+        if kept.is_none() && options.percent_max > 0 {
+            return Ok(None);
+        }
         self.segments.retain(|it| !bases.contains(&it.base));
         bases.iter().try_for_each(|it| self.remove_segment(*it))?;
-        Ok(kept.flatten())
+        Ok(kept)
     }
 
     fn truncate_recovered_segment(
