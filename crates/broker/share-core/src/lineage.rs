@@ -2,7 +2,7 @@
 //!
 //! Logs are compared by their latest leader epochs and the start offsets of those, oldest first.
 
-use types::{LeaderEpoch, Offset};
+use types::{LeaderEpoch, LogBranches, LogVersion, Offset};
 
 type Epochs = [(LeaderEpoch, Offset)];
 
@@ -13,13 +13,21 @@ pub(crate) fn divergence(
     stored: &Epochs,
     writer_epoch: LeaderEpoch,
     current: &Epochs,
+    branches: &LogBranches,
 ) -> Option<Offset> {
     let start_after = |epoch| current.iter().find(|it| it.0 > epoch).map(|it| it.1);
     let fork = first_lost_epoch(stored, writer_epoch, current).map(|index| {
-        // Without a common epoch, the fork may be anywhere before the stored ones.
-        let other_branch = index
-            .checked_sub(1)
-            .map_or(Some(Offset::ZERO), |it| start_after(stored[it].0));
+        let other_branch = match index.checked_sub(1) {
+            Some(last_common) => start_after(stored[last_common].0),
+            // The fork may be anywhere before the stored epochs.
+            None => branches.common_end(LogVersion::at(stored[0].0), |epoch| {
+                let found = current.iter().rfind(|it| it.0 <= epoch);
+                Some((
+                    found.map_or(epoch, |it| it.0),
+                    start_after(epoch).unwrap_or(Offset::MAX),
+                ))
+            }),
+        };
         stored[index].1.min(other_branch.unwrap_or(Offset::MAX))
     });
     start_after(writer_epoch).into_iter().chain(fork).min()
@@ -42,13 +50,23 @@ fn first_lost_epoch(stored: &Epochs, writer_epoch: LeaderEpoch, current: &Epochs
 
 #[cfg(test)]
 mod tests {
+    use types::{LogBranch, Timestamp};
+
     use super::*;
 
     fn find(stored: &[(i32, i64)], writer_epoch: i32, current: &[(i32, i64)]) -> Option<i64> {
         let typed = |epochs: &[(i32, i64)]| {
             Vec::from_iter(epochs.iter().map(|it| (LeaderEpoch(it.0), Offset(it.1))))
         };
-        divergence(&typed(stored), LeaderEpoch(writer_epoch), &typed(current)).map(|it| it.0)
+        // Epoch 7 began in an empty log.
+        let branches = LogBranches::from_iter([(LogBranch::from_raw(7, 6, 0), Timestamp(0))]);
+        divergence(
+            &typed(stored),
+            LeaderEpoch(writer_epoch),
+            &typed(current),
+            &branches,
+        )
+        .map(|it| it.0)
     }
 
     #[test]
@@ -68,11 +86,12 @@ mod tests {
         let stored = [(0, 0), (3, 10), (4, 20)];
         assert_eq!(find(&stored, 4, &[(0, 0), (5, 110)]), Some(10));
         assert_eq!(find(&stored, 4, &[(0, 0), (1, 7), (5, 110)]), Some(7));
+        assert_eq!(find(&stored[1..], 4, &[(0, 0), (5, 110)]), Some(10));
     }
 
     #[test]
-    fn state_without_common_epoch_is_discarded() {
-        // Epoch 3 began in an empty log, whose first 20 records are deleted.
-        assert_eq!(find(&[(3, 20)], 3, &[(0, 0), (5, 60)]), Some(0));
+    fn state_without_common_epoch_is_valid_up_to_start_of_its_branch() {
+        assert_eq!(find(&[(7, 20)], 7, &[(0, 0), (9, 60)]), Some(0));
+        assert_eq!(find(&[(3, 110)], 3, &[(0, 0), (9, 100)]), Some(100));
     }
 }

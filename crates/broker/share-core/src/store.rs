@@ -9,7 +9,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use coordinator_core::{Shard, Step, WriteFailure};
-use types::{Instant, LeaderEpoch, Offset, ProducerId, Timestamp, TopicId};
+use types::{Instant, LeaderEpoch, LogBranches, Offset, ProducerId, Timestamp, TopicId};
 
 use crate::lineage::divergence;
 use crate::state::merge_batches;
@@ -31,6 +31,10 @@ pub struct StoreSettings {
 pub trait ClusterTopics: Send + Sync {
     /// Returns zero if the topic does not exist.
     fn partition_count(&self, topic: TopicId) -> usize;
+
+    fn branches(&self, _key: &ShareKey) -> LogBranches {
+        LogBranches::default()
+    }
 
     /// Returns whether a topic may be absent only because the metadata was restored.
     fn may_lack_topics(&self) -> bool {
@@ -262,7 +266,12 @@ impl ShareStates {
     ) -> StateResult {
         let entry = self.entry_for_leader(&key, leader_epoch)?;
         let writer_epoch = entry.state.writer_epoch;
-        let truncated = divergence(&entry.state.log_epochs, writer_epoch, log_epochs)
+        let branches = self
+            .topics
+            .as_ref()
+            .map(|it| it.branches(&key))
+            .unwrap_or_default();
+        let truncated = divergence(&entry.state.log_epochs, writer_epoch, log_epochs, &branches)
             .filter(|_| writer_epoch != LeaderEpoch::NONE)
             .and_then(|end| entry.state.truncated(end.max(Offset::ZERO), step.now.wall));
         if truncated.is_some() || entry.state.log_epochs != log_epochs {

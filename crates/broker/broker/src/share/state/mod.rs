@@ -21,7 +21,7 @@ use settings::BrokerConfig;
 use share_core::{
     ClusterTopics, ShareKey, ShareStates, Snapshot, StateRecord, StateUpdate, StoreSettings,
 };
-use types::{LeaderEpoch, Offset, PartitionIndex, Timestamp, TopicId, TopicName};
+use types::{LeaderEpoch, LogBranches, Offset, PartitionIndex, Timestamp, TopicId, TopicName};
 
 use crate::coordinator::{CoordinatorRuntime, StorageConfig, StoredShard};
 use crate::records::delete_records::delete_below;
@@ -73,6 +73,11 @@ impl ClusterTopics for KnownTopics {
             .topics()
             .by_id(topic)
             .map_or(0, |it| it.partition_count())
+    }
+
+    fn branches(&self, key: &ShareKey) -> LogBranches {
+        let partition = self.0.partition(key.topic, key.partition);
+        partition.map(|it| it.branches.clone()).unwrap_or_default()
     }
 
     fn may_lack_topics(&self) -> bool {
