@@ -90,13 +90,7 @@ impl PartitionLog {
         // Orphaned indexes and the segment list are the evidence of a lost segment, so change them
         // only after the loss is recorded.
         log.remove_orphans(&orphans)?;
-        if let Some(list) = log
-            .save_segment_list()?
-            .filter(|_| listing.listed.has_unlisted)
-        {
-            list.sync_data()
-                .context(|| "flushing a segment list".into())?;
-        }
+        log.save_segment_list()?;
         if needs_recovery {
             log.files.remove(NEEDS_RECOVERY_MARKER)?;
         }

@@ -44,9 +44,6 @@ pub(crate) struct ListComparison {
     pub(crate) confirmed: BTreeSet<Offset>,
     /// Base offsets of the segments that compaction has removed, and a backup has put back.
     pub(crate) superseded: Vec<Offset>,
-    /// Whether there are segments between the listed ones. If they stay, the list must be replaced
-    /// durably, or they would later count as superseded.
-    pub(crate) has_unlisted: bool,
 }
 
 impl ListComparison {
@@ -124,15 +121,17 @@ impl PartitionLog {
                 comparison.confirmed.insert(base);
             } else if segment.size < size || listed.peek().is_none() {
                 comparison.suspect.insert(base);
-            } else if let Some(&(end, _)) = listed.peek().filter(|it| next.base < it.0) {
-                comparison.has_unlisted = true;
-                self.segment_list_version = ListVersion::default();
-                if is_unchanged && end <= self.cleaned_end() && self.corrupt_ranges.is_empty() {
-                    let later = self.segments[index + 1..].iter().map(|it| it.base);
-                    comparison
-                        .superseded
-                        .extend(later.take_while(|it| *it < end));
-                }
+            } else if let Some(&(end, _)) = listed.peek().filter(|it| next.base < it.0)
+                && is_unchanged
+                && end <= self.cleaned_end()
+                && self.corrupt_ranges.is_empty()
+                && let Ok(merged_end) = self.find_segment_end(index)
+            {
+                // One that does not overlap may have been missing when the list was written.
+                let later = self.segments[index + 1..].iter().map(|it| it.base);
+                comparison
+                    .superseded
+                    .extend(later.take_while(|it| *it < end.min(merged_end)));
             }
         }
         Ok(comparison)

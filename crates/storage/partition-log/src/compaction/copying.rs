@@ -70,6 +70,10 @@ impl SegmentReader {
             None => (open_source_segment(files, source)?, source.base),
         };
         match scan.next(source.base, expected)? {
+            Some(Ok(batch)) if batch.header().next_offset() > source.end => Err(corruption_error(
+                expected..source.end,
+                "a segment overlaps the next one".into(),
+            )),
             Some(Ok(batch)) => {
                 self.current_scan = Some((scan, batch.header().next_offset()));
                 Ok(ReadItem::Batch(batch))

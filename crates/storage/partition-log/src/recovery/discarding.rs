@@ -68,7 +68,7 @@ impl PartitionLog {
                 copied: 0,
             })
             .collect();
-        // They may instead have been missing when the list was written.
+        // They may have been missing when their neighbors were merged.
         let options = SetAsideOptions {
             expires: false,
             ..options
