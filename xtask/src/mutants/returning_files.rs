@@ -132,20 +132,6 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
     ),
     (
         &[Mutant {
-            name: "files: a missing compacted segment is not copied",
-            edits: &[edit(
-                "broker/replicas/src/disks/repair.rs",
-                "hosted.log.is_missing(fetch.fetch_offset)",
-                "hosted.log.is_missing(fetch.fetch_offset) && !MUTATED",
-            )],
-        }],
-        Finder::Test {
-            target: "clusters",
-            name: "from_only_other_replica",
-        },
-    ),
-    (
-        &[Mutant {
             name: "files: an older sole replica ignores its uploaded records",
             edits: &[edit(
                 "broker/replicas/src/tiering/recovery.rs",

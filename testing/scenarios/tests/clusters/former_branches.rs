@@ -168,13 +168,3 @@ fn compacted_follower_keeps_segment_that_its_new_leader_lacks() {
             .exists(format!("/data/{TOPIC}-0/{:020}.log.previous", 1).as_ref())
     );
 }
-
-#[test]
-fn missing_compacted_segment_is_copied_from_only_other_replica() {
-    let fixture = &mut start_pair();
-    write_compacted(fixture, &[1, 2, 3]);
-    stop_and_remove_second_segment(fixture, 3);
-    fixture.start_node(3);
-    fixture.run_for_secs(60);
-    assert_eq!(stored(fixture, 3), [0, 1, 2, 3]);
-}

@@ -327,8 +327,10 @@ impl Replicas {
             // Replicas compact independently, so the leader's batches may never fit.
             let does_not_fit = matches!(repair, Err(LogError::InvalidBatch(_)));
             let is_prefix = fetch.fetch_offset < hosted.log.missing_prefix_end();
-            // Missing records may have taken their leader epochs with them, or be compacted.
-            let is_lost = fetch.allows_full_copy && hosted.log.is_missing(fetch.fetch_offset);
+            // Missing records may have taken their leader epochs with them.
+            let is_lost = fetch.allows_full_copy
+                && hosted.log.is_missing(fetch.fetch_offset)
+                && !hosted.log.may_have_gaps();
             if does_not_fit && (fetch.is_from_leader && is_prefix || is_lost) && !batches.is_empty()
             {
                 hosted.completeness = Completeness::Differs(CopyReason::MissingRecords);
