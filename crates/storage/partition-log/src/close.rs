@@ -69,7 +69,7 @@ impl PartitionLog {
         };
         let is_derivable = segment.base == self.log_start_offset()
             && self.corrupt_ranges.is_empty()
-            && !segment.has_transaction_index;
+            && !segment.has_transaction_index();
         (1..=SMALL_LOG_BYTES_MAX).contains(&segment.size)
             && !segment.offset_index.has_saved_entries()
             && !segment.time_index.has_saved_entries()

@@ -31,7 +31,8 @@ impl PartitionLog {
             return Ok(false);
         }
         // After a crash, the stored epochs may be behind.
-        let (epoch, end) = self.read_last_batch()?;
+        let last = self.segments.iter().rposition(|it| it.size > 0);
+        let (epoch, end) = self.read_last_batch(last.unwrap_or(0))?;
         let fork = epoch.max(stored_epoch).map_or(Offset::MAX, fork_of);
         if end <= fork {
             return Ok(false);
@@ -48,10 +49,13 @@ impl PartitionLog {
         Ok(true)
     }
 
-    /// Returns the epoch of the last readable batch and the end offset, without using the indexes.
-    fn read_last_batch(&self) -> Result<(Option<LeaderEpoch>, Offset), LogError> {
-        let Some(segment) = self.segments.iter().rfind(|it| it.size > 0) else {
-            return Ok((None, self.segment_base(0)));
+    /// Returns the epoch and end offset of a segment's last readable batch, without the indexes.
+    pub(crate) fn read_last_batch(
+        &self,
+        index: usize,
+    ) -> Result<(Option<LeaderEpoch>, Offset), LogError> {
+        let Some(segment) = self.segments.get(index) else {
+            return Ok((None, self.log_end));
         };
         let mut scan = HeaderScan::new(self.files.open(segment.base, FileKind::Log)?, segment.size);
         let (mut position, mut epoch, mut end) = (0, None, segment.base);

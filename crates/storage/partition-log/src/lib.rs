@@ -61,6 +61,7 @@ mod segment;
 mod segment_list;
 mod start_marker;
 mod state;
+mod superseded;
 mod tail_copy;
 mod text_files;
 mod tiering;

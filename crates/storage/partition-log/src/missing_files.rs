@@ -47,7 +47,7 @@ impl PartitionLog {
                 lost.extend(self.keep_start_of_segment(index, size(FileKind::Log))?);
                 continue;
             }
-            if segment.has_transaction_index && lacks(FileKind::TransactionIndex) {
+            if size(FileKind::TransactionIndex) < segment.transaction_index_bytes {
                 self.files.release(base, FileKind::TransactionIndex);
                 (segment.has_unflushed_aborts, lacks_aborts) = (false, true);
             }
@@ -152,7 +152,7 @@ impl PartitionLog {
         let before = self.segments[index].clone();
         let offsets = self.mark_rest_missing(index, position, end);
         let segment = &mut self.segments[index];
-        segment.has_transaction_index = before.has_transaction_index;
+        segment.transaction_index_bytes = before.transaction_index_bytes;
         segment.has_unflushed_aborts = before.has_unflushed_aborts;
         segment.needs_index_rebuild = true;
         self.shorten_log_file(index, position)?;

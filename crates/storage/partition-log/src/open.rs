@@ -153,7 +153,7 @@ impl PartitionLog {
             expires: !matches!(restart, Restart::Replaced { .. }),
             percent_max: expected.stray_percent_max,
         };
-        let superseded = self.discard_superseded(&listing.listed.superseded, set_aside, now)?;
+        let superseded = self.discard_superseded(&listing.listed, set_aside, now)?;
         let checkpointed = self.files.environment.log_offsets(&self.files.partition);
         let start = checkpointed.log_start.unwrap_or(Offset::ZERO);
         let lost_prefix = self.load_start_offset(start, listing, now.wall)?;
@@ -358,8 +358,7 @@ impl PartitionLog {
             let (index, times) = (length(FileKind::OffsetIndex), length(FileKind::TimeIndex));
             let mut segment = Segment::from_file_sizes(base, size, index, times, now);
             segment.was_found_unindexed = FileKind::INDEXES.map(length) == [None; 3];
-            segment.has_transaction_index =
-                length(FileKind::TransactionIndex).is_some_and(|len| len > 0);
+            segment.transaction_index_bytes = length(FileKind::TransactionIndex).unwrap_or(0);
             self.segments.push(segment);
         }
         orphans
@@ -420,7 +419,8 @@ impl PartitionLog {
     fn snapshots_confirm_end(&self, end: Offset) -> bool {
         let snapshots = self.startup_snapshots.iter().flatten();
         self.segments.last().is_some_and(|last| {
-            let is_listed = last.base > Offset::ZERO && self.segment_list_version.0 == last.base;
+            let is_listed =
+                last.base > Offset::ZERO && self.segment_list_version.active_base == last.base;
             is_listed && last.size > 0 && snapshots.filter(|offset| **offset > last.base).eq([&end])
         })
     }
@@ -499,8 +499,8 @@ impl PartitionLog {
                 )));
             }
         }
+        self.max_timestamp_in(self.segments.len().saturating_sub(1))?;
         if let Some(segment) = self.segments.last_mut() {
-            segment.load_max_timestamp(&self.files)?;
             segment
                 .time_index
                 .last(|| self.files.open(segment.base, FileKind::TimeIndex))?;
@@ -526,9 +526,9 @@ impl PartitionLog {
             return Ok(());
         };
         let (base, size) = (segment.base, segment.size);
-        let (has_aborted, has_unflushed) =
-            (segment.has_transaction_index, segment.has_unflushed_aborts);
         let mut rebuilt = Segment::new(base, segment.created_at);
+        rebuilt.transaction_index_bytes = segment.transaction_index_bytes;
+        rebuilt.has_unflushed_aborts = segment.has_unflushed_aborts;
         let mut scan = HeaderScan::new(self.files.open(base, FileKind::Log)?, size);
         let mut expected = base;
         while rebuilt.size < size {
@@ -555,8 +555,6 @@ impl PartitionLog {
             self.files.remove(&file_name(base, kind))?;
         }
         rebuilt.save_indexes(&self.files)?;
-        rebuilt.has_transaction_index = has_aborted;
-        rebuilt.has_unflushed_aborts = has_unflushed;
         if let Some(segment) = self.segments.get_mut(index) {
             rebuilt.last_append_time = segment.last_append_time;
             *segment = rebuilt;

@@ -47,7 +47,8 @@ pub(crate) struct Segment {
     pub(crate) needs_index_rebuild: bool,
     /// Whether the segment had no index file of any kind when the log was opened.
     pub(crate) was_found_unindexed: bool,
-    pub(crate) has_transaction_index: bool,
+    /// The size that the transaction index must have. One of another size is rebuilt.
+    pub(crate) transaction_index_bytes: u64,
     /// Whether the transaction index has unflushed entries.
     pub(crate) has_unflushed_aborts: bool,
     /// Bytes appended since the last index entry.
@@ -70,7 +71,7 @@ impl Segment {
             time_index: Index::default(),
             needs_index_rebuild: false,
             was_found_unindexed: false,
-            has_transaction_index: false,
+            transaction_index_bytes: 0,
             has_unflushed_aborts: false,
             bytes_since_entry: 0,
         }
@@ -100,6 +101,10 @@ impl Segment {
             segment.time_index = Index::from_file_size(times.unwrap_or(0));
         }
         segment
+    }
+
+    pub(crate) fn has_transaction_index(&self) -> bool {
+        self.transaction_index_bytes > 0
     }
 
     /// Returns `offset` relative to the base offset, as stored in the indexes.
@@ -160,7 +165,7 @@ impl Segment {
     /// Removes the indexes before the segment is scanned again.
     pub(crate) fn reset_indexes(&mut self, files: &LogFiles) -> Result<(), LogError> {
         let has_no_files =
-            self.was_found_unindexed && self.needs_index_rebuild && !self.has_transaction_index;
+            self.was_found_unindexed && self.needs_index_rebuild && !self.has_transaction_index();
         for kind in FileKind::INDEXES.into_iter().filter(|_| !has_no_files) {
             files.release(self.base, kind);
             files.remove(&crate::names::file_name(self.base, kind))?;

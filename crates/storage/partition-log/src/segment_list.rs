@@ -1,5 +1,5 @@
 //! The list of a log's segments, which reveals one that was removed with all of its indexes, or
-//! replaced by an older and shorter version. It also reveals a missing transaction index.
+//! replaced by an older and shorter version. The same goes for its transaction index.
 //!
 //! The list is only evidence, so it may be lost or outdated. But it must not outlive a deletion
 //! that leaves no other trace: by compaction or truncation, or of a segment that has a remote copy.
@@ -17,15 +17,24 @@ use crate::error::{IoContext as _, LogError, allow_shortage};
 use crate::log::PartitionLog;
 use crate::names::SEGMENT_LIST_FILE;
 use crate::open::DirectoryListing;
+use crate::transaction_index::UNTRUSTED_INDEX_BYTES;
 
-const VERSION_LINE: &str = "0\n";
+const VERSION_LINE: &str = "1\n";
 
-/// Follows the size of a segment that has a transaction index.
-const ABORTS_FLAG: &str = " aborts";
+/// The state of the log when the list was saved.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub(crate) struct ListVersion {
+    pub(crate) active_base: Offset,
+    /// The total size of the transaction indexes.
+    transaction_index_bytes: u64,
+    replacement_count: u64,
+}
 
-/// What the list was last saved with: the active segment, whether it had a transaction index, and
-/// the number of rewrites.
-pub(crate) type ListVersion = (Offset, bool, u64);
+#[derive(Clone, Copy, Debug)]
+struct ListedSizes {
+    log: u64,
+    transaction_index: u64,
+}
 
 fn checksum(text: &str) -> String {
     crc32c::crc32c(text.as_bytes()).to_string()
@@ -42,8 +51,9 @@ pub(crate) struct ListComparison {
     /// Base offsets of the sealed segments that have the listed size, and whose successor is
     /// listed. A crash does not remove a file and keep a later one.
     pub(crate) confirmed: BTreeSet<Offset>,
-    /// Base offsets of the segments that compaction has removed, and a backup has put back.
-    pub(crate) superseded: Vec<Offset>,
+    /// The offsets up to the next listed segment, for each segment that has the listed size but is
+    /// followed by an unlisted one.
+    pub(crate) interrupted: BTreeMap<Offset, Offset>,
 }
 
 impl ListComparison {
@@ -54,18 +64,19 @@ impl ListComparison {
     }
 }
 
-/// Parses the list into the size of each segment, and whether it has aborts. A corrupt list is
-/// empty.
-fn parse_sizes(content: &[u8]) -> BTreeMap<Offset, (u64, bool)> {
+/// Parses the list. A corrupt one is empty.
+fn parse_sizes(content: &[u8]) -> BTreeMap<Offset, ListedSizes> {
     let text = String::from_utf8_lossy(content);
     let intact = (text.split_once('\n')).filter(|(crc, rest)| *crc == checksum(rest));
     let lines = intact.and_then(|(_, rest)| rest.strip_prefix(VERSION_LINE));
     let entries = lines.unwrap_or_default().lines().filter_map(|line| {
-        let (base, size) = line.trim_end_matches(ABORTS_FLAG).split_once(' ')?;
-        Some((
-            Offset(base.parse().ok()?),
-            (size.parse().ok()?, line.ends_with(ABORTS_FLAG)),
-        ))
+        let (base, sizes) = line.split_once(' ')?;
+        let (log, transaction_index) = sizes.split_once(' ')?;
+        let sizes = ListedSizes {
+            log: log.parse().ok()?,
+            transaction_index: transaction_index.parse().ok()?,
+        };
+        Some((Offset(base.parse().ok()?), sizes))
     });
     entries.collect()
 }
@@ -86,15 +97,18 @@ impl PartitionLog {
         }
         let content = read_if_present(self.files.disk(), &self.files.path(SEGMENT_LIST_FILE))?;
         let sizes = parse_sizes(&content.unwrap_or_default());
-        if let Some((last, (_, has_aborts))) = sizes.last_key_value() {
-            self.segment_list_version = (*last, *has_aborts, self.replacement_count);
-        }
-        for segment in self
-            .segments
-            .iter_mut()
-            .filter(|it| !it.has_transaction_index)
-        {
-            segment.needs_index_rebuild |= sizes.get(&segment.base).is_some_and(|it| it.1);
+        self.segment_list_version = ListVersion {
+            active_base: sizes.keys().next_back().copied().unwrap_or_default(),
+            transaction_index_bytes: sizes.values().map(|it| it.transaction_index).sum(),
+            replacement_count: self.replacement_count,
+        };
+        for segment in &mut self.segments {
+            if sizes
+                .get(&segment.base)
+                .is_some_and(|it| it.transaction_index != segment.transaction_index_bytes)
+            {
+                segment.transaction_index_bytes = UNTRUSTED_INDEX_BYTES;
+            }
         }
         let mut comparison = ListComparison::default();
         // Only a machine crash or a backup brings deleted segments back.
@@ -104,7 +118,7 @@ impl PartitionLog {
         }
         let mut listed = sizes
             .iter()
-            .map(|(base, (size, _))| (*base, *size))
+            .map(|(base, sizes)| (*base, sizes.log))
             .peekable();
         while let Some((base, size)) = listed.next() {
             let Some((index, segment)) = self.segment_at(base) else {
@@ -123,15 +137,8 @@ impl PartitionLog {
                 comparison.suspect.insert(base);
             } else if let Some(&(end, _)) = listed.peek().filter(|it| next.base < it.0)
                 && is_unchanged
-                && end <= self.cleaned_end()
-                && self.corrupt_ranges.is_empty()
-                && let Ok(merged_end) = self.find_segment_end(index)
             {
-                // One that does not overlap may have been missing when the list was written.
-                let later = self.segments[index + 1..].iter().map(|it| it.base);
-                comparison
-                    .superseded
-                    .extend(later.take_while(|it| *it < end.min(merged_end)));
+                comparison.interrupted.insert(base, end);
             }
         }
         Ok(comparison)
@@ -141,9 +148,10 @@ impl PartitionLog {
     /// file descriptors is not an error.
     pub(crate) fn save_segment_list(&mut self) -> Result<Option<Arc<dyn File>>, LogError> {
         let version = self.current_list_version();
+        let is_trivial =
+            |it: ListVersion| it.active_base == Offset::ZERO && it.transaction_index_bytes == 0;
         if version == self.segment_list_version
-            || matches!(version, (Offset::ZERO, false, _))
-                && self.segment_list_version == ListVersion::default()
+            || is_trivial(version) && is_trivial(self.segment_list_version)
             || self.files.is_metadata_log()
         {
             return Ok(None);
@@ -152,14 +160,11 @@ impl PartitionLog {
             return self.remove_segment_list().map(|()| None);
         }
         let mut text = VERSION_LINE.to_owned();
-        text.extend(self.segments.iter().map(|it| {
-            let flag = if it.has_transaction_index {
-                ABORTS_FLAG
-            } else {
-                ""
-            };
-            format!("{} {}{flag}\n", it.base, it.size)
-        }));
+        text.extend(
+            self.segments
+                .iter()
+                .map(|it| format!("{} {} {}\n", it.base, it.size, it.transaction_index_bytes)),
+        );
         let (path, content) = (
             self.files.path(SEGMENT_LIST_FILE),
             format!("{}\n{text}", checksum(&text)),
@@ -179,14 +184,14 @@ impl PartitionLog {
     }
 
     fn current_list_version(&self) -> ListVersion {
-        let has_aborts = self
-            .segments
-            .last()
-            .is_some_and(|it| it.has_transaction_index);
-        (
-            self.active_segment_base(),
-            has_aborts,
-            self.replacement_count,
-        )
+        ListVersion {
+            active_base: self.active_segment_base(),
+            transaction_index_bytes: self
+                .segments
+                .iter()
+                .map(|it| it.transaction_index_bytes)
+                .sum(),
+            replacement_count: self.replacement_count,
+        }
     }
 }

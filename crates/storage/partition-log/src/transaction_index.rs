@@ -1,6 +1,6 @@
 //! The transaction index (`.txnindex`) of each segment, which lists its aborted transactions.
 //!
-//! An index that is lost or malformed never means "nothing was aborted": it is rebuilt from the
+//! An index that is lost, outdated or malformed never means "nothing was aborted": it is rebuilt from the
 //! markers in the log before it is used.
 
 use std::ops::Range;
@@ -16,12 +16,14 @@ use crate::error::{IoContext, LogError};
 use crate::log::PartitionLog;
 use crate::names::{FileKind, file_name};
 use crate::scan::HeaderScan;
-use crate::segment::Segment;
 use crate::state::{parse_marker, read_batch};
 
 /// Deliberately malformed content that marks an index as needing a rebuild. The index stays
 /// malformed when entries are appended.
 const REBUILD_PLACEHOLDER: &[u8] = &[0xff];
+
+/// The expected size of an index that must be rebuilt. No valid index has this size.
+pub(crate) const UNTRUSTED_INDEX_BYTES: u64 = REBUILD_PLACEHOLDER.len() as u64;
 
 impl PartitionLog {
     /// Returns the aborted transactions that overlap `offsets`.
@@ -90,7 +92,7 @@ impl PartitionLog {
         Ok(first)
     }
 
-    /// Reads the index of a segment. Returns `None` if it is malformed or has disappeared.
+    /// Reads the index of a segment. Returns `None` if it is malformed or has the wrong size.
     pub(crate) fn read_transaction_index(
         &self,
         index: usize,
@@ -98,14 +100,15 @@ impl PartitionLog {
         let Some(segment) = self
             .segments
             .get(index)
-            .filter(|it| it.has_transaction_index)
+            .filter(|it| it.has_transaction_index())
         else {
             return Ok(Some(Vec::new()));
         };
         let name = file_name(segment.base, FileKind::TransactionIndex);
         let content = read_if_present(self.files.disk(), &self.files.path(&name))?;
-        let entries = content.and_then(|content| decode_transaction_index(&content));
-        Ok(entries.filter(|entries| !entries.is_empty()))
+        Ok(content
+            .filter(|it| it.len() as u64 == segment.transaction_index_bytes)
+            .and_then(|it| decode_transaction_index(&it)))
     }
 
     /// Adds an aborted transaction to the index of the segment that holds its marker. A lack of
@@ -118,10 +121,10 @@ impl PartitionLog {
             return Ok(());
         };
         let segment = &self.segments[index];
-        let written = self.write_aborted(segment.base, segment.has_transaction_index, aborted);
+        let written = self.write_aborted(segment.base, segment.has_transaction_index(), aborted);
         if written.as_ref().err().is_none_or(LogError::is_disk_failure) {
             let segment = &mut self.segments[index];
-            segment.has_transaction_index = true;
+            segment.transaction_index_bytes += ABORTED_TRANSACTION_LEN as u64;
             segment.has_unflushed_aborts = true;
         }
         written
@@ -160,9 +163,10 @@ impl PartitionLog {
         };
         let kept = entries.partition_point(|aborted| aborted.last_offset < end);
         let file = self.files.open(segment.base, FileKind::TransactionIndex)?;
-        file.set_len((kept * ABORTED_TRANSACTION_LEN) as u64)
+        let len = (kept * ABORTED_TRANSACTION_LEN) as u64;
+        file.set_len(len)
             .context(|| "truncating a transaction index".into())?;
-        segment.has_transaction_index = kept > 0;
+        segment.transaction_index_bytes = len;
         Ok(())
     }
 
@@ -186,7 +190,7 @@ impl PartitionLog {
         let written = self.files.disk().write_atomically(&path, &content);
         written.context(|| format!("writing {}", path.display()))?;
         if let Some(segment) = self.segments.get_mut(index) {
-            segment.has_transaction_index = !entries.is_empty();
+            segment.transaction_index_bytes = content.len() as u64;
             segment.has_unflushed_aborts = false;
         }
         Ok(())
@@ -196,19 +200,18 @@ impl PartitionLog {
     /// Returns whether any was marked.
     ///
     /// A missing transaction index normally means that the segment has no aborted transactions. A
-    /// segment is therefore checked for abort markers only if its offset index is missing too, or
-    /// the segment list says that it had any. The mark is a placeholder file, so it survives a
-    /// crash after the offset index is rebuilt.
+    /// segment is therefore checked for abort markers only if its offset index is missing too. The
+    /// mark is a placeholder file, so it survives a crash after the offset index is rebuilt.
     pub(crate) fn mark_lost_indexes(&mut self, count: usize) -> Result<bool, LogError> {
         let mut has_marked = false;
         for index in self.first_live_segment()..count {
-            let may_have_lost_index =
-                |it: &&Segment| it.needs_index_rebuild && !it.has_transaction_index;
-            let Some(segment) = self.segments.get(index).filter(may_have_lost_index) else {
-                continue;
-            };
+            let segment = &self.segments[index];
             let base = segment.base;
-            if !self.may_have_aborts(base, segment.size)? {
+            let is_lost = segment.transaction_index_bytes == UNTRUSTED_INDEX_BYTES
+                || segment.needs_index_rebuild
+                    && !segment.has_transaction_index()
+                    && self.may_have_aborts(base, segment.size)?;
+            if !is_lost {
                 continue;
             }
             let path = self
@@ -220,13 +223,11 @@ impl PartitionLog {
                 .write_atomically(&path, REBUILD_PLACEHOLDER);
             match written.context(|| format!("writing {}", path.display())) {
                 // A full disk must not prevent startup. Until the next restart, the segment's
-                // in-memory flag triggers the rebuild.
+                // expected size triggers the rebuild.
                 Err(LogError::DiskFull { .. }) => {}
                 other => other?,
             }
-            if let Some(segment) = self.segments.get_mut(index) {
-                segment.has_transaction_index = true;
-            }
+            self.segments[index].transaction_index_bytes = UNTRUSTED_INDEX_BYTES;
             has_marked = true;
         }
         Ok(has_marked)

@@ -96,8 +96,9 @@ pub(super) struct CleaningState {
 pub(super) enum Phase {
     /// Building the offset map.
     Mapping(SegmentReader, TransactionTracker),
-    /// The offset map is complete, and the first segment group is next.
-    Mapped,
+    /// The offset map is complete, and the first segment group is next. Contains the offsets of
+    /// the abort markers that the transaction indexes lack.
+    Mapped(Vec<Offset>),
     /// Writing a new segment.
     Copying(Box<GroupCopy>),
     /// The new segment is ready to replace the old ones.
@@ -207,18 +208,19 @@ impl Cleaning {
                     state.phase = Phase::Closed;
                     return Ok(());
                 }
-                Phase::Mapped | Phase::Copied(_) | Phase::Closed => return Ok(()),
+                Phase::Mapped(_) | Phase::Copied(_) | Phase::Closed => return Ok(()),
             };
             if !has_more {
                 state.phase = match std::mem::take(&mut state.phase) {
                     Phase::Copying(copying) => Phase::Copied(copying),
-                    _ => {
+                    Phase::Mapping(_, transactions) => {
                         self.group_segments(state);
                         let environment = &self.files.environment;
                         environment
                             .write_recovery_point(&self.files.partition, self.dirty_range.end)?;
-                        Phase::Mapped
+                        Phase::Mapped(transactions.unindexed_aborts)
                     }
+                    other => other,
                 };
                 return Ok(());
             }

@@ -5,7 +5,7 @@ use std::io::ErrorKind;
 use std::sync::Arc;
 
 use environment::{File, OpenMode};
-use log_state::AbortedTransaction;
+use log_state::{ABORTED_TRANSACTION_LEN, AbortedTransaction};
 use records::Batch;
 use types::{Offset, Timestamp};
 
@@ -265,7 +265,7 @@ impl CleanedSegment {
             let entries: Vec<_> = aborted.iter().map(AbortedTransaction::encode).collect();
             let entries: Vec<&[u8]> = entries.iter().map(<[u8; _]>::as_slice).collect();
             file.write_all_at(&entries, 0).context(operation)?;
-            self.segment.has_transaction_index = !aborted.is_empty();
+            self.segment.transaction_index_bytes = (aborted.len() * ABORTED_TRANSACTION_LEN) as u64;
         }
         let files = [&self.log, &self.offset_index, &self.time_index];
         for file in files.into_iter().chain(&self.transaction_index) {

@@ -27,6 +27,7 @@ const REASON_TRUNCATED: &str = "the log was truncated meanwhile";
 const REASON_NOT_COMPACTED: &str = "cleanup.policy of the topic does not have compact any more";
 const REASON_DELETED: &str = "segments were deleted meanwhile";
 const REASON_MOVING: &str = "the log is moving to another log directory";
+const REASON_INDEX_REBUILT: &str = "a transaction index was outdated";
 const REASON_STOPPING: &str = "this broker is stopping";
 
 impl PartitionLog {
@@ -108,7 +109,7 @@ impl PartitionLog {
             time_index_bytes: segment.time_index.bytes(),
             created_at: segment.created_at,
             last_append_time: segment.last_append_time,
-            has_transaction_index: segment.has_transaction_index,
+            has_transaction_index: segment.has_transaction_index(),
         })
     }
 
@@ -175,11 +176,22 @@ impl PartitionLog {
         if let Some(corrupt) = self.corrupt_ranges.first() {
             return Err(corrupt.error());
         }
+        if let Phase::Mapped(unindexed_aborts) = &state.phase {
+            let dirty = unindexed_aborts
+                .iter()
+                .filter(|it| **it >= cleaning.dirty_range.start.max(self.log_start));
+            let mut segments = Vec::from_iter(dirty.filter_map(|it| self.segment_index_for(*it)));
+            segments.dedup();
+            self.rebuild_indexes(&segments)?;
+            if self.truncation_count != cleaning.truncation_count {
+                return Ok(CleaningProgress::Abandoned(REASON_INDEX_REBUILT));
+            }
+        }
         if let Phase::Copied(copying) = &state.phase {
             copying.output.verify(&self.files)?;
         }
         match std::mem::take(&mut state.phase) {
-            Phase::Mapped => self.begin_group(
+            Phase::Mapped(_) => self.begin_group(
                 cleaning,
                 state,
                 0,

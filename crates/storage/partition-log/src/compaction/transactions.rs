@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use log_state::AbortedTransaction;
 use records::{Batch, BatchHeader};
-use types::ProducerId;
+use types::{Offset, ProducerId};
 
 use crate::state::parse_marker;
 
@@ -25,6 +25,8 @@ pub(super) struct TransactionTracker {
     committed: BTreeSet<ProducerId>,
     /// Aborted transactions that still have batches, for the new segment's transaction index.
     retained_aborted: Vec<AbortedTransaction>,
+    /// Offsets of the abort markers that the transaction indexes lack.
+    pub(super) unindexed_aborts: Vec<Offset>,
 }
 
 impl TransactionTracker {
@@ -76,7 +78,11 @@ impl TransactionTracker {
         if header.record_count == 0 {
             return true;
         }
-        match parse_marker(batch) {
+        let marker = parse_marker(batch);
+        if marker.is_some_and(|it| !it.committed) && self.committed.remove(&header.producer_id) {
+            self.unindexed_aborts.push(header.last_offset());
+        }
+        match marker {
             Some(marker) if marker.committed => !self.committed.remove(&header.producer_id),
             Some(_) => match self.aborted.remove(&header.producer_id) {
                 Some(aborted) if aborted.has_batches => {

@@ -5,16 +5,15 @@
 
 use std::collections::VecDeque;
 use std::ops::Range;
-use std::path::PathBuf;
 
-use types::{Now, Offset};
+use types::Offset;
 
 use super::state::RecoveryState;
 use crate::error::{IoContext as _, LogError, allow_shortage};
 use crate::log::PartitionLog;
 use crate::names::FileKind;
 use crate::scan::BatchScan;
-use crate::tail_copy::{Piece, SetAsideOptions};
+use crate::tail_copy::Piece;
 
 impl PartitionLog {
     /// Ends the log at `position` in the segment at `index`.
@@ -46,41 +45,6 @@ impl PartitionLog {
     ) -> Result<(), LogError> {
         self.set_aside_batches(index..self.segments.len(), 0, state)?;
         self.drop_segments_from(index, state)
-    }
-
-    /// Removes segments that compaction had removed before, and returns where they are set aside.
-    /// The tombstones for their records may have expired.
-    pub(crate) fn discard_superseded(
-        &mut self,
-        bases: &[Offset],
-        options: SetAsideOptions,
-        now: Now,
-    ) -> Result<Option<PathBuf>, LogError> {
-        let Some((last, _)) = bases.last().and_then(|it| self.segment_at(*it)) else {
-            return Ok(None);
-        };
-        let segments = self.segments.iter().filter(|it| bases.contains(&it.base));
-        let pieces = segments
-            .map(|it| Piece {
-                segment: it.base,
-                base: it.base,
-                bytes: 0..it.size,
-                copied: 0,
-            })
-            .collect();
-        // They may have been missing when their neighbors were merged.
-        let options = SetAsideOptions {
-            expires: false,
-            ..options
-        };
-        let kept = self.set_aside_blocking(pieces, self.segment_end(last), options, now);
-        let kept = allow_shortage(kept)?.flatten();
-        if kept.is_none() && options.percent_max > 0 {
-            return Ok(None);
-        }
-        self.segments.retain(|it| !bases.contains(&it.base));
-        bases.iter().try_for_each(|it| self.remove_segment(*it))?;
-        Ok(kept)
     }
 
     fn truncate_recovered_segment(

@@ -4,6 +4,7 @@ mod epochs;
 mod gaps;
 mod ownership;
 mod repair;
+mod returned_files;
 mod schedule;
 mod slow_checkpoint;
 
@@ -413,94 +414,6 @@ fn compacted_log_survives_loss_of_checkpoints() {
     fixture.open();
     assert!(fixture.records() == clean);
     assert_eq!(fixture.log().log_end_offset(), Offset(400));
-}
-
-/// Returns a cleaned log that has got its removed files back, and its records before that.
-fn log_with_returned_segments() -> (CompactionFixture, Records) {
-    let mut fixture = log_with_batches(40);
-    let backup = fixture.disk.disk.deep_copy();
-    // The second cleaning merges the segments that the first has shrunk.
-    for _ in 0..2 {
-        (0..20).for_each(|key| fixture.append(&[(Some(key), None)]));
-        fixture.flush();
-        fixture.run_cleaning(i64::MAX, &OPTIONS).unwrap().unwrap();
-    }
-    let (clean, names) = (fixture.records(), fixture.file_names());
-    for name in backup
-        .file_names(&log_path())
-        .iter()
-        .filter(|it| !names.contains(it))
-    {
-        let path = log_path().join(name);
-        environment::Disk::write_atomically(&fixture.disk, &path, &backup.content(&path)).unwrap();
-    }
-    (fixture, clean)
-}
-
-fn remove_segment_list(fixture: &CompactionFixture) {
-    environment::Disk::remove_file(&fixture.disk, &log_path().join("segment-list.deleted"))
-        .unwrap();
-}
-
-#[test]
-fn cleaner_rejects_overlapping_segments() {
-    let (mut fixture, _) = log_with_returned_segments();
-    remove_segment_list(&fixture);
-    fixture.restart_clean();
-    (0..20).for_each(|key| fixture.append(&[(Some(key), None)]));
-    fixture.flush();
-    assert!(matches!(
-        fixture.run_cleaning(i64::MAX, &OPTIONS),
-        Err(LogError::Corrupt { .. })
-    ));
-}
-
-#[test]
-fn segment_whose_absence_went_unnoticed_can_be_put_back() {
-    let mut fixture = CompactionFixture::new(config());
-    (0..50).for_each(|key| fixture.append(&[(Some(key), Some("value".into()))]));
-    fixture.flush();
-    fixture.run_cleaning(i64::MAX, &OPTIONS).unwrap().unwrap();
-    let (all, second) = (
-        fixture.records(),
-        fixture.segment_bases().into_iter().nth(1).unwrap(),
-    );
-    let mut names = fixture.file_names();
-    names.retain(|it| it.starts_with(&format!("{second:020}")));
-    remove_segment_list(&fixture);
-    for (from, to) in [("", "away-"), ("away-", "")] {
-        for name in &names {
-            let [from, to] = [from, to].map(|it| log_path().join(format!("{it}{name}")));
-            environment::Disk::rename(&fixture.disk, &from, &to).unwrap();
-        }
-        fixture.restart_clean();
-    }
-    assert_eq!(fixture.records(), all);
-}
-
-#[test]
-fn segments_from_before_cleaning_do_not_return() {
-    let (mut fixture, clean) = log_with_returned_segments();
-    (fixture.log, fixture.directory) = (None, None);
-    fixture.open();
-    assert_eq!(fixture.records(), clean);
-}
-
-#[test]
-fn log_without_markers_is_cleaned_from_its_start() {
-    let mut fixture = filled_log();
-    fixture.run_cleaning(i64::MAX, &OPTIONS).unwrap().unwrap();
-    fixture.restart_clean();
-    assert!(fixture.run_cleaning(i64::MAX, &OPTIONS).unwrap().is_none());
-    for name in fixture
-        .file_names()
-        .iter()
-        .filter(|it| it.starts_with("compacted.") || it.starts_with("owner."))
-    {
-        environment::Disk::remove_file(&fixture.disk, &log_path().join(name)).unwrap();
-    }
-    fixture.restart_clean();
-    assert!(fixture.run_cleaning(i64::MAX, &OPTIONS).unwrap().is_some());
 }
 
 #[test]

@@ -129,6 +129,43 @@ fn deleted_transaction_indexes_are_rebuilt() {
 }
 
 #[test]
+fn older_transaction_index_is_rebuilt() {
+    for (end, is_stopped) in [(12, true), (LOG_END_OFFSET, true), (LOG_END_OFFSET, false)] {
+        let mut fixture = transactional_log();
+        let now = fixture.now;
+        fixture.log().truncate_to(Offset(end), now).unwrap();
+        let expected = aborted_transactions(&mut fixture);
+        fixture.restart_clean();
+        let path = segment_path(0, "txnindex");
+        fixture
+            .disk
+            .set_content(&path, fixture.disk.content(&path)[..34].to_vec());
+        if is_stopped {
+            fixture.restart_clean();
+        }
+        assert_eq!(aborted_transactions(&mut fixture), expected);
+    }
+}
+
+#[test]
+fn older_time_index_of_active_segment_is_rebuilt() {
+    let mut fixture = Fixture::new(small_config());
+    let (path, mut versions) = (segment_path(0, "timeindex"), Vec::new());
+    for timestamp in [1000, 2000] {
+        let mut builder = BatchBuilder::new(Offset(0));
+        builder.append(Timestamp(timestamp), None, None, &[]);
+        append(&mut fixture, &builder.build());
+        fixture.restart_clean();
+        versions.push(fixture.disk.content(&path));
+    }
+    fixture.close_clean();
+    fixture.disk.set_content(&path, versions.remove(0));
+    fixture.open();
+    let found = fixture.log().offset_for_timestamp(Timestamp(2000)).unwrap();
+    assert_eq!(found.map(|it| it.offset), Some(Offset(1)));
+}
+
+#[test]
 fn malformed_transaction_index_is_rebuilt() {
     let faults: [fn(&mut Vec<u8>); 4] = [
         |content| content[34] = 9,

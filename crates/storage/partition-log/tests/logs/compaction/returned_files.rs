@@ -1,0 +1,162 @@
+//! Tests compacted logs into which an operator has copied older files.
+
+use environment::Disk as _;
+use partition_log::{LeaderBatch, LogError};
+use records::{Batch, BatchBuilder, EndTransactionMarker};
+use types::{LeaderEpoch, Offset, ProducerEpoch, ProducerId};
+
+use super::{CompactionFixture, OPTIONS, Records, config, filled_log, log_with_batches};
+use crate::support::{log_path, segment_path};
+
+/// Returns a cleaned log that has got its removed files back, and its records before that.
+fn log_with_returned_segments() -> (CompactionFixture, Records) {
+    let mut fixture = log_with_batches(40);
+    let backup = fixture.disk.disk.deep_copy();
+    // The second cleaning merges the segments that the first has shrunk.
+    for _ in 0..2 {
+        (0..20).for_each(|key| fixture.append(&[(Some(key), None)]));
+        fixture.flush();
+        fixture.run_cleaning(i64::MAX, &OPTIONS).unwrap().unwrap();
+    }
+    let (clean, names) = (fixture.records(), fixture.file_names());
+    for name in backup
+        .file_names(&log_path())
+        .iter()
+        .filter(|it| !names.contains(it))
+    {
+        let path = log_path().join(name);
+        fixture
+            .disk
+            .write_atomically(&path, &backup.content(&path))
+            .unwrap();
+    }
+    (fixture, clean)
+}
+
+fn remove_segment_list(fixture: &CompactionFixture) {
+    fixture
+        .disk
+        .remove_file(&log_path().join("segment-list.deleted"))
+        .unwrap();
+}
+
+#[test]
+fn cleaner_rejects_overlapping_segments() {
+    let mut fixture = log_with_batches(40);
+    fixture.restart_clean();
+    let second = fixture.segment_bases().into_iter().nth(1).unwrap();
+    let both = [0, second].map(|it| fixture.disk.disk.content(&segment_path(it, "log")));
+    fixture
+        .disk
+        .write_atomically(&segment_path(0, "log"), &both.concat())
+        .unwrap();
+    fixture.restart_clean();
+    (0..20).for_each(|key| fixture.append(&[(Some(key), None)]));
+    fixture.flush();
+    assert!(matches!(
+        fixture.run_cleaning(i64::MAX, &OPTIONS),
+        Err(LogError::Corrupt { .. })
+    ));
+}
+
+#[test]
+fn segment_whose_absence_went_unnoticed_can_be_put_back() {
+    let mut fixture = CompactionFixture::new(config());
+    (0..50).for_each(|key| fixture.append(&[(Some(key), Some("value".into()))]));
+    fixture.flush();
+    fixture.run_cleaning(i64::MAX, &OPTIONS).unwrap().unwrap();
+    let (all, second) = (
+        fixture.records(),
+        fixture.segment_bases().into_iter().nth(1).unwrap(),
+    );
+    let mut names = fixture.file_names();
+    names.retain(|it| it.starts_with(&format!("{second:020}")));
+    remove_segment_list(&fixture);
+    for (from, to) in [("", "away-"), ("away-", "")] {
+        for name in &names {
+            let [from, to] = [from, to].map(|it| log_path().join(format!("{it}{name}")));
+            fixture.disk.rename(&from, &to).unwrap();
+        }
+        fixture.restart_clean();
+    }
+    assert_eq!(fixture.records(), all);
+}
+
+#[test]
+fn segments_from_before_cleaning_do_not_return() {
+    for has_list in [true, false] {
+        let (mut fixture, clean) = log_with_returned_segments();
+        (fixture.log, fixture.directory) = (None, None);
+        if !has_list {
+            remove_segment_list(&fixture);
+        }
+        fixture.open();
+        assert_eq!(fixture.records(), clean);
+    }
+}
+
+#[test]
+fn log_without_markers_is_cleaned_from_its_start() {
+    let mut fixture = filled_log();
+    fixture.run_cleaning(i64::MAX, &OPTIONS).unwrap().unwrap();
+    fixture.restart_clean();
+    assert!(fixture.run_cleaning(i64::MAX, &OPTIONS).unwrap().is_none());
+    for name in fixture
+        .file_names()
+        .iter()
+        .filter(|it| it.starts_with("compacted.") || it.starts_with("owner."))
+    {
+        fixture.disk.remove_file(&log_path().join(name)).unwrap();
+    }
+    fixture.restart_clean();
+    assert!(fixture.run_cleaning(i64::MAX, &OPTIONS).unwrap().is_some());
+}
+
+fn append_transaction(fixture: &mut CompactionFixture, id: i64, committed: bool) {
+    let (id, epoch, now) = (ProducerId(id), ProducerEpoch(0), fixture.now);
+    let mut builder = BatchBuilder::new(Offset(0))
+        .producer(id, epoch, 0)
+        .transactional();
+    builder.append(
+        now.wall,
+        Some(&[0]),
+        Some(committed.to_string().as_bytes()),
+        &[],
+    );
+    fixture.append_batch(&builder);
+    let marker = EndTransactionMarker {
+        committed,
+        coordinator_epoch: 0,
+    };
+    let batch = Batch::parse_first(&marker.to_batch(Offset(0), now.wall, id, epoch)).unwrap();
+    fixture
+        .log()
+        .append_as_leader(&[LeaderBatch::trusted(&batch)], LeaderEpoch(0), now)
+        .unwrap();
+}
+
+#[test]
+fn cleaner_notices_abort_that_index_lacks() {
+    let mut fixture = CompactionFixture::new(config());
+    append_transaction(&mut fixture, 1, true);
+    append_transaction(&mut fixture, 2, false);
+    (1..20).for_each(|key| fixture.append(&[(Some(key), None)]));
+    fixture.restart_clean();
+    remove_segment_list(&fixture);
+    fixture
+        .disk
+        .remove_file(&segment_path(0, "txnindex"))
+        .unwrap();
+    fixture.restart_clean();
+    let (now, log) = (fixture.now, fixture.log());
+    let cleanable = log.cleanable(Offset::MAX, now).unwrap().unwrap();
+    let cleaning = log.begin_cleaning(&cleanable, &OPTIONS, now).unwrap();
+    environment::Job::run(&cleaning).unwrap();
+    let progress = log.continue_cleaning(&cleaning, now).unwrap();
+    assert!(matches!(
+        progress,
+        partition_log::CleaningProgress::Abandoned(_)
+    ));
+    fixture.run_cleaning(i64::MAX, &OPTIONS).unwrap().unwrap();
+    assert_eq!(fixture.records()[&0], (Some(0), Some("true".into())));
+}
