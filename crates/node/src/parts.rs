@@ -16,7 +16,7 @@ use partition_log::{
 };
 use settings::{BrokerConfig, Listener, SecurityProtocol, ZookeeperConfig};
 use timeline::Timeline;
-use types::{BrokerId, Now, PartitionIndex, Timestamp, TopicName, TopicPartition};
+use types::{BrokerId, Now, PartitionIndex, TopicName, TopicPartition};
 
 use crate::NodeEnvironment;
 use crate::assembly::{AssemblyError, random_id};
@@ -47,13 +47,11 @@ pub(crate) fn open_metadata_log(
         retention_bytes: None,
         ..config
     });
-    let stamp = directory
-        .initial_history_stamp()
-        .and_then(HistoryStamp::parse);
+    let stamp = directory.initial_history_stamp();
     let expected = ExpectedLog {
         topic_id: Some(CLUSTER_METADATA_ID),
         // The log may have been restored without the checkpoints.
-        truncates_missing_end: stamp.is_some_and(|it| it.declared_at != Timestamp::NONE),
+        truncates_missing_end: stamp.is_some_and(HistoryStamp::declares_restore),
         ..ExpectedLog::default()
     };
     let opened = directory.open_metadata_log(&metadata_partition(), expected, config, now);

@@ -51,8 +51,9 @@ impl LogVersion {
     }
 }
 
-/// A partition's latest branches, and when they began, or `NONE`. They form a tree: a branch
-/// continues the one that has its parent epoch, which need not be the previous one.
+/// A partition's latest branches, each with its start time (`NONE` if that is unknown).
+///
+/// They form a tree. The parent of a branch is the one that contains its `parent_epoch`.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct LogBranches(Box<[(LogBranch, Timestamp)]>);
 
@@ -129,7 +130,8 @@ impl LogBranches {
         (ancestor.min(epoch), end)
     }
 
-    /// Returns the offset from which the latest log lacks the records of `log`, if that has any.
+    /// Returns the offset at which `log` diverges from the latest branch, or `Offset::MAX` if it
+    /// belongs to that branch.
     #[must_use]
     pub fn fork(&self, log: LogVersion) -> Offset {
         self.common_end(log, |it| Some(self.estimate_epoch_end(it)))

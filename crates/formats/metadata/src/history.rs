@@ -78,6 +78,12 @@ impl HistoryStamp {
         }
     }
 
+    /// Returns whether `text` is the stamp that `cluster declare-restore` writes.
+    #[must_use]
+    pub fn declares_restore(text: &str) -> bool {
+        Self::parse(text).is_some_and(|it| it.declared_at != Timestamp::NONE)
+    }
+
     /// Parses the output of `Display`. Returns `None` if the text is malformed.
     #[must_use]
     pub fn parse(text: &str) -> Option<Self> {

@@ -44,7 +44,7 @@ impl Replicas {
                 .losses
                 .elections(hosted.topic_id, hosted.name.partition)
                 .last_unclean
-                <= state.copy_epoch
+                <= state.copy.epoch
             && let Err(error) = state.log.drop_previous_below(Offset::MAX, cx.now)
         {
             cx.effects.note_disk_failure(hosted, &error);
@@ -118,6 +118,7 @@ impl Replicas {
             || (is_leader && state.is_last_resort_leader)
             || (is_leader && !self.can_block_leadership(image, registration))
         {
+            state.is_rewound = true;
             return state.log.clear_lost_files().map(|()| false);
         }
         let is_removed = registration.directory(id) == Some(INCOMPLETE_DIRECTORY);
@@ -138,8 +139,7 @@ impl Replicas {
     fn begin_copy(&self, cx: &mut Context<'_>, hosted: &Arc<HostedPartition>, reason: CopyReason) {
         let started = hosted.change(cx.now, &mut cx.effects, |state| {
             let started = state.replica.follower().is_some().then(|| {
-                (state.copy_epoch, state.copy_end) = (state.replica.leader_epoch(), Offset::MAX);
-                let emptied = state.log.begin_copy(state.copy_epoch, cx.now);
+                let emptied = state.begin_copy(cx.now, Offset::MAX);
                 let (start, end) = (state.log.log_start_offset(), state.log.log_end_offset());
                 state.replica.on_truncated(start, end);
                 emptied.map(|()| state.completeness = Completeness::Complete)

@@ -128,7 +128,8 @@ impl Replicas {
         state.may_complete_reassignment =
             !after.removing_replicas.is_empty() && !after.in_sync.contains(&self.shared.id);
         state.in_doubt.set_loss_epoch(loss);
-        state.is_rewound = after.awaits_branch_of_rewind();
+        state.is_rewound &= state.replica.leader().is_none();
+        state.is_rewound |= after.awaits_branch_of_rewind();
         drop(state);
         let assignment = to_assignment(after, must_yield || epoch_ahead.is_some());
         let applied =

@@ -8,7 +8,7 @@
 use partition_log::LogError;
 use records::Batch;
 use replica_core::Follower;
-use types::{LeaderEpoch, Now, Offset};
+use types::{Now, Offset};
 
 use super::{FetchedData, PartitionState};
 
@@ -57,7 +57,7 @@ impl PartitionState {
     /// Returns whether the log is being copied again, or needs to be.
     pub(crate) fn needs_copy(&self) -> bool {
         self.is_incomplete()
-            || self.is_copy_interrupted
+            || self.copy.is_interrupted
             || matches!(self.completeness, Completeness::Differs(_))
     }
 
@@ -100,50 +100,6 @@ impl PartitionState {
         let expired = now.wall.0.saturating_sub(topic.delete_retention_ms);
         let newest = self.log.newest_timestamp()?;
         Ok(newest.is_some_and(|newest| newest.0 < expired || newest > now.wall))
-    }
-
-    /// Deletes the old segments that a full copy keeps as a backup, once the leader has sent their
-    /// records again. After an unclean election they are kept, because the leader may have
-    /// different records at those offsets.
-    pub(super) fn release_previous_segments(
-        &mut self,
-        now: Now,
-        fetched: &FetchedData,
-        last_unclean: LeaderEpoch,
-    ) -> Result<(), LogError> {
-        self.is_copy_interrupted =
-            last_unclean > self.copy_epoch && self.log.has_previous_records();
-        if self.is_copy_interrupted {
-            return Ok(());
-        }
-        // The leader validates the last batch's epoch only in its next response. An idle partition
-        // gets no such response, so do not wait for it once the log has caught up.
-        let end = self.log.log_end_offset();
-        let confirmed = match end >= fetched.high_watermark {
-            true => end,
-            false => fetched.fetch_offset,
-        };
-        let below = if confirmed >= self.copy_end {
-            Offset::MAX
-        } else {
-            confirmed
-        };
-        self.log.drop_previous_below(below, now)
-    }
-
-    /// Sets the old segments aside if an unclean election has interrupted their copy (blocking).
-    pub(crate) fn set_interrupted_copy_aside(&mut self, now: Now) -> Result<(), LogError> {
-        if self.is_copy_interrupted
-            && let Some(path) = self.log.set_aside_previous_segments(now)?
-        {
-            tracing::error!(
-                name: "an unclean election interrupted a copy", partition = %self.log.partition(),
-                "the new leader may lack records that this replica had before it was copied again: \
-                 read them with `highwater storage strays read {}`", path.display()
-            );
-        }
-        self.is_copy_interrupted = false;
-        Ok(())
     }
 
     /// Compares the log with the leader's after an append, and returns the log start offset that

@@ -94,8 +94,7 @@ impl PartitionState {
             && self.may_be_other_branch(elections)?
         {
             // The whole log must be replaced, but the leader's may be corrupt.
-            (self.copy_epoch, self.copy_end) = (self.replica.leader_epoch(), offset);
-            return self.log.begin_copy(self.copy_epoch, now);
+            return self.begin_copy(now, offset);
         }
         self.log.truncate_to(offset, now)
     }

@@ -19,6 +19,7 @@ use types::{BrokerId, LeaderEpoch, Now, Offset, PartitionEpoch, TopicId, TopicPa
 
 use super::due_checks::{Check, DueChecks};
 use super::in_doubt::InDoubt;
+use super::log_copy::LogCopy;
 use super::origin::LogOrigin;
 use super::{Completeness, PartitionSettings};
 use crate::monitoring::counters::TopicCounters;
@@ -57,7 +58,8 @@ pub struct PartitionState {
     /// Transactions that are being verified with their coordinators.
     pub(super) verifications: Verifications,
     pub(super) in_doubt: InDoubt,
-    /// See [`metadata::PartitionRegistration::awaits_branch_of_rewind`].
+    /// Whether the next term as leader begins with a log that has lost records. The controllers of
+    /// Kafka and earlier releases record no rewind, so lost files count too.
     pub(crate) is_rewound: bool,
     /// Whether the partition is no longer hosted. A thread that looked the partition up earlier
     /// must check this flag before it waits, because nothing would wake it.
@@ -71,12 +73,7 @@ pub struct PartitionState {
     pub(super) checked_leader: Option<BrokerId>,
     /// The latest leader epoch that this replica has seen begin with an unclean election.
     pub(super) unclean_epoch: LeaderEpoch,
-    /// The leader epoch in which the log was last emptied to be copied again, if that is known.
-    pub(crate) copy_epoch: LeaderEpoch,
-    /// The offset from which the records that this copy replaces are set aside already.
-    pub(crate) copy_end: Offset,
-    /// Whether an unclean election has followed that epoch, and the old segments must be set aside.
-    pub(super) is_copy_interrupted: bool,
+    pub(crate) copy: LogCopy,
     /// Whether this replica may be elected even though it has lost files, because the partition has
     /// no leader.
     pub(crate) is_last_resort_leader: bool,
@@ -116,15 +113,13 @@ impl HostedPartition {
         let last_known_bytes = AtomicU64::new(log.size_bytes());
         let was_tiered = AtomicBool::new(log.is_tiered() || settings.log.discards_remote);
         let state = PartitionState {
-            copy_epoch: log.read_copy_epoch().unwrap_or(LeaderEpoch::NONE),
+            copy: LogCopy::resume(&log),
             replica,
             log,
             settings,
             verifications: Verifications::default(),
             in_doubt: InDoubt::default(),
             is_rewound: false,
-            copy_end: Offset::MAX,
-            is_copy_interrupted: false,
             is_retired: false,
             origin: LogOrigin::Other,
             may_complete_reassignment: false,

@@ -18,6 +18,7 @@ mod hosted;
 mod hosting;
 mod in_doubt;
 pub mod leader_isolation;
+mod log_copy;
 mod opening;
 pub(crate) mod origin;
 mod partition_settings;

@@ -7,7 +7,7 @@ use metadata::{
     PartitionRegistration, StampCheck,
 };
 use partition_log::{EndPosition, LogDirectory, LogError, PartitionLog, Recovery, RunId};
-use types::{BrokerEpoch, BrokerId, DirectoryId, LeaderEpoch, LogVersion, Timestamp};
+use types::{BrokerEpoch, BrokerId, DirectoryId, LeaderEpoch, LogVersion};
 
 use super::PartitionState;
 use super::opening::NewReplica;
@@ -299,18 +299,18 @@ pub(super) fn is_former_branch(log: &mut PartitionLog, partition: &PartitionRegi
         })
 }
 
-fn initial_stamp(directory: &LogDirectory) -> Option<HistoryStamp> {
-    HistoryStamp::parse(directory.initial_history_stamp()?)
-}
-
 /// Returns whether the operator ran `cluster declare-restore` before this start.
 pub(super) fn is_declared_restored(directory: &LogDirectory) -> bool {
-    initial_stamp(directory).is_some_and(|it| it.declared_at != Timestamp::NONE)
+    directory
+        .initial_history_stamp()
+        .is_some_and(HistoryStamp::declares_restore)
 }
 
 /// Returns whether `image` may lack changes that were applied to the directory before this start.
 pub(super) fn is_rolled_back(directory: &LogDirectory, image: &Image) -> bool {
-    let stamp = initial_stamp(directory);
+    let stamp = directory
+        .initial_history_stamp()
+        .and_then(HistoryStamp::parse);
     stamp.is_some_and(|it| image.check_stamp(it) != StampCheck::Contained)
         || stamp.map_or(LeaderEpoch(0), |it| it.rollback) != image.last_rollback()
 }

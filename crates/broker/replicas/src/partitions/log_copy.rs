@@ -1,0 +1,81 @@
+//! Decides what becomes of a follower's old segments while it copies its leader's log again.
+
+use partition_log::{LogError, PartitionLog};
+use types::{LeaderEpoch, Now, Offset};
+
+use super::{FetchedData, PartitionState};
+
+/// The latest copy of the leader's log.
+#[derive(Debug)]
+pub(crate) struct LogCopy {
+    /// The leader epoch in which it began, or `NONE` if that is unknown.
+    pub(crate) epoch: LeaderEpoch,
+    /// The offset from which the old records are set aside already.
+    set_aside_from: Offset,
+    /// Whether the old segments must be set aside, because of an unclean election during the copy.
+    pub(super) is_interrupted: bool,
+}
+
+impl LogCopy {
+    /// Returns the state for a log that was just opened.
+    pub(super) fn resume(log: &PartitionLog) -> Self {
+        Self {
+            epoch: log.read_copy_epoch().unwrap_or(LeaderEpoch::NONE),
+            set_aside_from: Offset::MAX,
+            is_interrupted: false,
+        }
+    }
+}
+
+impl PartitionState {
+    /// Empties the log, but keeps its segments until the leader has sent their records again.
+    pub(crate) fn begin_copy(&mut self, now: Now, set_aside_from: Offset) -> Result<(), LogError> {
+        self.copy.epoch = self.replica.leader_epoch();
+        self.copy.set_aside_from = set_aside_from;
+        self.log.begin_copy(self.copy.epoch, now)
+    }
+
+    /// Deletes the old segments that a full copy keeps as a backup, once the leader has sent their
+    /// records again. After an unclean election they are kept, because the leader may have
+    /// different records at those offsets.
+    pub(super) fn release_previous_segments(
+        &mut self,
+        now: Now,
+        fetched: &FetchedData,
+        last_unclean: LeaderEpoch,
+    ) -> Result<(), LogError> {
+        self.copy.is_interrupted =
+            last_unclean > self.copy.epoch && self.log.has_previous_records();
+        if self.copy.is_interrupted {
+            return Ok(());
+        }
+        // The leader validates the last batch's epoch only in its next response. An idle partition
+        // gets no such response, so do not wait for it once the log has caught up.
+        let end = self.log.log_end_offset();
+        let confirmed = match end >= fetched.high_watermark {
+            true => end,
+            false => fetched.fetch_offset,
+        };
+        let below = if confirmed >= self.copy.set_aside_from {
+            Offset::MAX
+        } else {
+            confirmed
+        };
+        self.log.drop_previous_below(below, now)
+    }
+
+    /// Sets the old segments aside if an unclean election has interrupted their copy (blocking).
+    pub(crate) fn set_interrupted_copy_aside(&mut self, now: Now) -> Result<(), LogError> {
+        if self.copy.is_interrupted
+            && let Some(path) = self.log.set_aside_previous_segments(now)?
+        {
+            tracing::error!(
+                name: "an unclean election interrupted a copy", partition = %self.log.partition(),
+                "the new leader may lack records that this replica had before it was copied again: \
+                 read them with `highwater storage strays read {}`", path.display()
+            );
+        }
+        self.copy.is_interrupted = false;
+        Ok(())
+    }
+}
