@@ -1,13 +1,14 @@
-//! Emulates a node of the previous release by limiting its API versions.
+//! Emulates a node of the previous release by limiting its API versions, and hiding rewinds.
 
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use bytes::Bytes;
-use codec::Frame;
+use codec::{Frame, Message as _};
 use environment::{ConnectionInfo, Event, Node, Output, Reply, RequestId};
 use protocol::messages::api_versions::ApiVersionsRequest;
-use protocol::{ApiKey, decode_request_header, decode_response, encode_response};
+use protocol::messages::broker_heartbeat::BrokerHeartbeatRequest;
+use protocol::{ApiKey, decode_request_header, decode_response, encode_request, encode_response};
 use types::Now;
 
 /// The maximum API versions of Kafka 4.0. Lists only the APIs that have gained versions since.
@@ -65,13 +66,32 @@ impl PreviousReleaseNode {
     }
 }
 
+/// Removes the tagged fields of a heartbeat that report rewinds.
+fn without_rewinds(frame: Bytes) -> Bytes {
+    let (header, mut body) = decode_request_header(frame).expect("a valid header");
+    let mut request =
+        BrokerHeartbeatRequest::decode(&mut body, header.api_version).expect("a valid request");
+    request.rewound_logs.clear();
+    request.branches.clear();
+    let frame = encode_request(
+        header.api_version,
+        header.correlation_id,
+        header.client_id.as_deref(),
+        &request,
+    );
+    frame
+        .expect("a decoded request can be encoded")
+        .into_bytes()
+        .expect("in memory")
+}
+
 impl Node for PreviousReleaseNode {
     fn handle(
         &self,
         now: Now,
         from: &ConnectionInfo,
         id: RequestId,
-        request: Bytes,
+        mut request: Bytes,
         out: &mut Vec<Output>,
     ) -> Reply {
         if let Ok((header, _)) = decode_request_header(request.clone()) {
@@ -80,6 +100,9 @@ impl Node for PreviousReleaseNode {
                 |(key, highest): &(ApiKey, i16)| key.code() == header.api_key && version > *highest;
             if MAX_VERSIONS.iter().any(is_newer) {
                 return Reply::Close(format!("API {} has no version {version}", header.api_key));
+            }
+            if header.api_key == ApiKey::BrokerHeartbeat.code() {
+                request = without_rewinds(request);
             }
             if header.api_key == ApiKey::ApiVersions.code() {
                 let mut pending = self.pending.lock().unwrap_or_else(PoisonError::into_inner);

@@ -94,8 +94,8 @@ pub(super) const CONSISTENCY: &[Mutant] = &[
         edits: &[
             edit(
                 "storage/partition-log/src/transaction_index.rs",
-                "if !self.may_have_aborts(base, segment.size)? {",
-                "if MUTATED || !self.may_have_aborts(base, segment.size)? {",
+                "if !is_lost {",
+                "if MUTATED || !is_lost {",
             ),
             TRUST_TRANSACTION_INDEX,
         ],

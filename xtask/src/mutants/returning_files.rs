@@ -163,8 +163,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "files: a deleted transaction index goes unnoticed",
             edits: &[edit(
                 "storage/partition-log/src/segment_list.rs",
-                "is_some_and(|it| it.1)",
-                "is_some_and(|it| it.1) && !MUTATED",
+                "it.transaction_index != segment.transaction_index_bytes",
+                "it.transaction_index != segment.transaction_index_bytes && !MUTATED",
             )],
         }],
         Finder::Test {
@@ -176,9 +176,9 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         &[Mutant {
             name: "files: a segment from before a cleaning returns",
             edits: &[edit(
-                "storage/partition-log/src/segment_list.rs",
-                "end <= self.cleaned_end()",
-                "end <= self.cleaned_end() && !MUTATED",
+                "storage/partition-log/src/superseded.rs",
+                "next < end",
+                "next < end && !MUTATED",
             )],
         }],
         Finder::Test {
@@ -218,9 +218,9 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         &[Mutant {
             name: "files: a copy keeps the segments that are set aside",
             edits: &[edit(
-                "broker/replicas/src/partitions/completeness.rs",
-                "confirmed >= self.copy_end",
-                "confirmed >= self.copy_end && !MUTATED",
+                "broker/replicas/src/partitions/log_copy.rs",
+                "confirmed >= self.copy.set_aside_from",
+                "confirmed >= self.copy.set_aside_from && !MUTATED",
             )],
         }],
         Finder::Test {
@@ -240,6 +240,62 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         Finder::Test {
             target: "clusters",
             name: "backup_of_its_metadata",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "files: a copy begins although the leader is corrupt",
+            edits: &[edit(
+                "broker/replicas/src/disks/repair/leader_check.rs",
+                "fetch.fetch_offset >= end",
+                "MUTATED || fetch.fetch_offset >= end",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "leader_is_corrupt_too",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "files: only the controller notices a rewound tiered log",
+            edits: &[edit(
+                "broker/replicas/src/fetcher/recopy.rs",
+                "state.is_rewound = true",
+                "state.is_rewound = !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "effects",
+            name: "older_directory_continues",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "files: a cleaning leaves the segment list unflushed",
+            edits: &[edit(
+                "storage/partition-log/src/compaction/cleaning.rs",
+                "state.unflushed_list.take()",
+                "state.unflushed_list.take() && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "logs",
+            name: "list_is_current_after_cleaning",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "files: a share group ignores other branches",
+            edits: &[edit(
+                "broker/share-core/src/lineage.rs",
+                "lost_count > 0",
+                "lost_count > 0 && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "share_group_skips_no_record",
         },
     ),
 ];

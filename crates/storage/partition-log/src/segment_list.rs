@@ -156,9 +156,6 @@ impl PartitionLog {
         {
             return Ok(None);
         }
-        if self.cleaner_claim.is_active() {
-            return self.remove_segment_list().map(|()| None);
-        }
         let mut text = VERSION_LINE.to_owned();
         text.extend(
             self.segments

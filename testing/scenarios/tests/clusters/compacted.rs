@@ -5,7 +5,7 @@ use std::path::Path;
 
 use environment::Disk;
 use environment_sim::Crash;
-use scenarios::{ACL_TOPIC, Store, TIMEOUT, allow_other_user};
+use scenarios::{ACL_TOPIC, Fixture, Store, TIMEOUT, allow_other_user};
 use types::{BrokerId, Offset};
 
 use crate::one_partition::{
@@ -96,9 +96,9 @@ fn new_replica_is_rebuilt_if_leadership_moves_to_more_compacted_log() {
     assert_replicas_serve(&fixture, &["busy"]);
 }
 
-#[test]
-fn corrupt_follower_keeps_its_log_if_only_two_replicas_exist() {
-    let mut fixture = start_partition(&[1, 3], &[("min.compaction.lag.ms", "5000")]);
+/// Returns a partition whose stopped follower has a corrupt record that the leader has removed.
+fn start_with_unrepairable_follower(replicas: &[i32]) -> Fixture {
+    let mut fixture = start_partition(replicas, &[("min.compaction.lag.ms", "5000")]);
     for key in ["a", "b", "c"] {
         put(&mut fixture, key, Some("old"));
     }
@@ -107,6 +107,34 @@ fn corrupt_follower_keeps_its_log_if_only_two_replicas_exist() {
     put(&mut fixture, "b", Some("new"));
     write_filler_records(&mut fixture);
     fixture.run_for_secs(10);
+    fixture
+}
+
+#[test]
+fn only_follower_is_rebuilt_if_leader_is_intact() {
+    let mut fixture = start_with_unrepairable_follower(&[1, 3]);
+    start_and_settle(&mut fixture, FOLLOWER);
+    assert!(
+        !fixture
+            .disk(FOLLOWER)
+            .exists(&partition_dir().join("damaged-ranges"))
+    );
+    assert_eq!(
+        stored_values(&fixture, FOLLOWER),
+        stored_values(&fixture, 0)
+    );
+}
+
+#[test]
+fn corrupt_follower_keeps_its_log_if_leader_is_corrupt_too() {
+    let mut fixture = start_with_unrepairable_follower(&[1, 3]);
+    // Only the checksum covers this byte of the first batch.
+    let path = partition_dir().join(format!("{:020}.log", 0));
+    let file = fixture
+        .disk(0)
+        .open(&path, environment::OpenMode::ReadWrite)
+        .unwrap();
+    file.write_all_at(&[&[0x7f]], 66).unwrap();
     fixture.start_node(FOLLOWER);
     let (disk, simulation) = (fixture.disk(FOLLOWER), &mut fixture.cluster.simulation);
     assert!(!simulation.run_until(TIMEOUT, |_| disk.exists(&incomplete_copy_marker())));
@@ -133,15 +161,7 @@ fn repair_needs_only_cluster_action_permission() {
 
 #[test]
 fn corrupt_follower_is_rebuilt_if_leader_compacted_the_record() {
-    let mut fixture = start_partition(&[1, 2, 3], &[("min.compaction.lag.ms", "5000")]);
-    for key in ["a", "b", "c"] {
-        put(&mut fixture, key, Some("old"));
-    }
-    kill_and_settle(&mut fixture, FOLLOWER);
-    corrupt_segment(&fixture, FOLLOWER, 1);
-    put(&mut fixture, "b", Some("new"));
-    write_filler_records(&mut fixture);
-    fixture.run_for_secs(10);
+    let mut fixture = start_with_unrepairable_follower(&[1, 2, 3]);
     start_and_settle(&mut fixture, FOLLOWER);
     assert_replicas_serve(&fixture, &["a", "b", "busy", "c"]);
 }

@@ -3,7 +3,7 @@
 use environment::Disk as _;
 use scenarios::{Fixture, TOPIC, TOPIC_RESOURCE};
 
-use crate::ledger::{elect_uncleanly, leader, recover, set_aside, setups, stored, write};
+use crate::ledger::{delete_records, elect_uncleanly, recover, set_aside, setups, stored, write};
 use crate::restored_groups::{commit_offset, committed_offset, start_with_group};
 use crate::volumes::{copy_log, move_log, start_on};
 
@@ -39,12 +39,6 @@ fn switch(fixture: &mut Fixture, from: usize, to: usize) {
     fixture.start_node(to);
     fixture.run_for_secs(10);
     elect_uncleanly(fixture, 1);
-}
-
-fn delete_records(fixture: &mut Fixture, below: i64) {
-    fixture.first_broker = leader(fixture).expect("a leader");
-    assert_eq!(fixture.try_delete_records(TOPIC, below), 0);
-    fixture.first_broker = 1;
 }
 
 #[test]

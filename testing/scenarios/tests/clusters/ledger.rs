@@ -6,8 +6,8 @@ use protocol::messages::create_partitions::{
 };
 use records::Batch;
 use scenarios::{
-    Fixture, Layout, SAFE_DOWNGRADE, TOPIC, broker_id, fetch_request, member_index,
-    produce_request, reassign_request, update_feature_request,
+    Fixture, Layout, SAFE_DOWNGRADE, TOPIC, broker_id, delete_records_request, fetch_request,
+    member_index, produce_request, reassign_request, update_feature_request,
 };
 use types::BrokerId;
 
@@ -173,4 +173,10 @@ pub(crate) fn add_partition(fixture: &mut Fixture, replicas: &[i32]) {
     };
     assert_eq!(fixture.send(3, &request).results[0].error_code, 0);
     fixture.run_for_secs(1);
+}
+
+pub(crate) fn delete_records(fixture: &mut Fixture, below: i64) {
+    let member = leader(fixture).expect("a leader");
+    let response = fixture.send_to(member, 2, &delete_records_request(TOPIC, below));
+    assert_eq!(response.topics[0].partitions[0].error_code, 0);
 }

@@ -9,6 +9,8 @@
 //! again. If the fetched batches never fit, as can happen in a compacted log, the whole log is
 //! copied again (see `fetcher::recopy`).
 
+mod leader_check;
+
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
@@ -29,7 +31,7 @@ use types::{BrokerId, Offset};
 use crate::disks::jobs::DiskJob;
 use crate::partitions::{Completeness, CopyReason, HostedPartition};
 use crate::reports::directory_assignments::LeadershipBlock;
-use crate::runtime::calls::{LANE_REPAIR, Target, describe_call_error};
+use crate::runtime::calls::{LANE_REPAIR, describe_call_error};
 use crate::runtime::context::Context;
 use crate::runtime::deadlines::{Task, TimerEvent};
 use crate::runtime::sync::Mutex;
@@ -74,6 +76,8 @@ struct RepairState {
     /// Number of consecutive unsuccessful attempts.
     attempts: u32,
     in_flight: bool,
+    /// The leader whose log was last checked for a full copy, and how far it is readable.
+    checked: Option<(BrokerId, Offset)>,
 }
 
 impl HostedPartition {
@@ -102,6 +106,7 @@ impl Replicas {
             hosted: Arc::clone(hosted),
             attempts: 0,
             in_flight: false,
+            checked: None,
         };
         {
             let mut repairs = locked(&self.repairs.state);
@@ -206,7 +211,10 @@ impl Replicas {
         let Some(&source) = sources.get(attempts as usize % sources.len().max(1)) else {
             return true;
         };
-        let Some(endpoint) = self.shared.replication_endpoint(&image, source) else {
+        let Some(to) = self
+            .shared
+            .broker_target(&image, source, LANE_REPAIR, FETCH_TIMEOUT)
+        else {
             return true;
         };
         let fetch = RepairFetch {
@@ -220,13 +228,6 @@ impl Replicas {
         if let Some(repair_state) = locked(&self.repairs.state).get_mut(&key) {
             repair_state.in_flight = true;
         }
-        let to = Target {
-            node: source,
-            endpoint,
-            role: environment::Role::Broker,
-            lane: LANE_REPAIR,
-            timeout: FETCH_TIMEOUT,
-        };
         let request = repair_request(&fetch);
         self.calls
             .send(cx, to, request, move |replicas, cx, response| {
@@ -321,6 +322,7 @@ impl Replicas {
             locked(&self.repairs.state).remove(&fetch.key);
             return;
         };
+        let mut needs_full_copy = false;
         let repaired = decode_batches(result).map(|batches| {
             let mut hosted = hosted.lock();
             let repair = hosted.log.repair(fetch.fetch_offset, &batches);
@@ -335,7 +337,7 @@ impl Replicas {
             {
                 hosted.completeness = Completeness::Differs(CopyReason::MissingRecords);
             } else if does_not_fit && fetch.allows_full_copy && hosted.log.may_have_gaps() {
-                hosted.completeness = Completeness::Differs(CopyReason::Unrepairable);
+                needs_full_copy = true;
             }
             repair
         });
@@ -354,7 +356,10 @@ impl Replicas {
             from = %fetch.fetch_offset, asked = %fetch.source,
             "cannot repair corrupt records yet: {reason}. Trying again"
         );
-        self.schedule_repair_retry(cx, fetch.key);
+        match needs_full_copy {
+            true => self.check_leader_for_copy(cx, hosted, fetch),
+            false => self.schedule_repair_retry(cx, fetch.key),
+        }
     }
 
     fn schedule_repair_retry(&self, cx: &mut Context<'_>, key: PartitionKey) {

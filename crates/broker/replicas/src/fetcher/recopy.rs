@@ -62,9 +62,9 @@ impl Replicas {
                     .is_ok_and(|it| it < Some(self.shared.image.load().restore_time(id))));
         match state.completeness {
             // Keep this log: it may be the only intact one if the leader has corrupt records.
-            Completeness::Differs(
-                difference @ (CopyReason::MissedDeletions | CopyReason::Unrepairable),
-            ) if has_source && other_isr_members < 2 && !is_new_copy && !is_outdated_backup => {
+            Completeness::Differs(difference @ CopyReason::MissedDeletions)
+                if has_source && other_isr_members < 2 && !is_new_copy && !is_outdated_backup =>
+            {
                 state.completeness = Completeness::Complete;
                 warn_not_copied(hosted, difference);
             }

@@ -22,7 +22,7 @@ use super::offset_map::OffsetMap;
 use super::selection::{SegmentSizes, group_segments};
 use super::transactions::TransactionTracker;
 use crate::config::LogConfig;
-use crate::error::LogError;
+use crate::error::{IoContext as _, LogError};
 use crate::files::LogFiles;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
@@ -86,6 +86,8 @@ pub(super) struct CleaningState {
     pub(super) segment_groups: Vec<Range<usize>>,
     /// Base offsets of the replaced segments. The next step removes their files.
     pub(super) replaced_segments: Vec<Offset>,
+    /// The new segment list. The next step flushes it.
+    pub(super) unflushed_list: Option<Arc<dyn File>>,
     pub(super) stats: CleaningStats,
     /// Bytes read and written since progress was last reported.
     pub(super) unreported_bytes: u64,
@@ -151,6 +153,7 @@ impl Cleaning {
             aborted: inputs.aborted,
             segment_groups: Vec::new(),
             replaced_segments: Vec::new(),
+            unflushed_list: None,
             stats: CleaningStats {
                 from: start,
                 ..CleaningStats::default()
@@ -189,6 +192,10 @@ impl Cleaning {
         // copy.
         for base in std::mem::take(&mut state.replaced_segments) {
             self.files.remove_deleted(base)?;
+        }
+        if let Some(list) = state.unflushed_list.take() {
+            list.sync_data()
+                .context(|| "flushing a segment list".into())?;
         }
         let bytes_max = self.step_bytes.load(Ordering::Relaxed);
         while state.unreported_bytes < bytes_max {

@@ -312,6 +312,7 @@ impl PartitionLog {
         self.position_cache.clear();
         self.replacement_count += 1;
         self.flush_state.directory_changed = true;
+        state.unflushed_list = self.save_segment_list()?;
         Ok(Some(transactions))
     }
 

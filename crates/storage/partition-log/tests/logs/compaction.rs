@@ -435,6 +435,7 @@ fn segment_list_is_current_after_cleaning() {
     fixture.flush();
     fixture.run_cleaning(i64::MAX, &OPTIONS).unwrap().unwrap();
     let after = fixture.segment_bases();
+    fixture.disk.disk.crash_machine(&mut Rng(1));
     let list = (fixture.disk.disk).content(&log_path().join("segment-list.deleted"));
     let list = String::from_utf8(list).unwrap();
     let listed = list

@@ -4,8 +4,10 @@ use std::path::Path;
 
 use bytes::Bytes;
 use environment::{Disk as _, OpenMode};
-use environment_sim::DiskCopy;
+use environment_sim::{DiskCopy, SimDisk};
+use records::Batch;
 use scenarios::{Fixture, TOPIC};
+use types::Offset;
 
 use crate::ledger::{REPLICAS, numbers_in, stored};
 use crate::restored_files::CopyMethod::{AllFiles, ChangedFiles, Overwrite, VisibleFiles};
@@ -51,9 +53,20 @@ pub(super) fn damage(fixture: &mut Fixture, backups: &[DiskCopy], may_be_sole_re
 
 /// Removes one segment of a replica, with or without its indexes, or all of them, or copies a
 /// backup over them. Another of `replicas` must have those records.
-pub(super) fn damage_segments(fixture: &mut Fixture, backups: &[DiskCopy], replicas: &[usize]) {
+pub(super) fn damage_segments(
+    fixture: &mut Fixture,
+    backups: &[DiskCopy],
+    replicas: &[usize],
+    is_compacted: bool,
+) {
     let member = REPLICAS[fixture.random_index(REPLICAS.len())];
     let disk = fixture.disk(member);
+    // A compacted log is repaired by copying a whole log.
+    let is_complete =
+        |it: &usize| *it != member && end_offset(fixture, *it) >= end_offset(fixture, member);
+    if is_compacted && !replicas.iter().any(is_complete) {
+        return;
+    }
     let has_copy = |fixture: &Fixture, numbers: &[u8]| {
         let mut others = replicas.iter().filter(|it| **it != member);
         others.any(|other| {
@@ -73,12 +86,33 @@ pub(super) fn damage_segments(fixture: &mut Fixture, backups: &[DiskCopy], repli
     } else if fixture.random_index(2) == 0 && has_copy(fixture, &own) {
         println!("member {member}: overwrote its files");
         Overwrite.restore(&disk, &backups[member]);
+    } else if fixture.random_index(3) == 0 && has_copy(fixture, &own) && !segments.is_empty() {
+        println!("member {member}: added the files of a backup, and overwrote the indexes");
+        let backup = SimDisk::new();
+        backup.restore(&backups[member]);
+        for path in backup.files_below(Path::new(&directory())) {
+            if path.ends_with("index") || !disk.exists(Path::new(&path)) {
+                let content = backup.read(Path::new(&path)).expect("read");
+                disk.write_atomically(Path::new(&path), &content)
+                    .expect("written");
+            }
+        }
     } else if !segments.is_empty() {
         let path = &segments[fixture.random_index(segments.len())];
         let prefix = [path, path.trim_end_matches("log")][fixture.random_index(2)];
         println!("member {member}: removed {prefix}*");
         remove_files(fixture, member, prefix);
     }
+}
+
+fn end_offset(fixture: &Fixture, member: usize) -> Option<Offset> {
+    let disk = fixture.disk(member);
+    let files = disk.files_below(Path::new(&directory()));
+    let segments = files.iter().filter(|it| it.ends_with(".log"));
+    let batches = segments.flat_map(|it| {
+        Batch::split(disk.read(Path::new(it)).expect("read").into()).map_while(Result::ok)
+    });
+    batches.map(|it| it.header().next_offset()).max()
 }
 
 pub(super) fn shorten_last_segment(fixture: &mut Fixture, member: usize) {

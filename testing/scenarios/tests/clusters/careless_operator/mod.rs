@@ -11,6 +11,7 @@ mod groups;
 mod health;
 mod mounts;
 mod partition_directories;
+mod share_groups;
 mod transactions;
 
 use environment_sim::{Crash, DiskCopy};
@@ -30,6 +31,7 @@ const MONTH_MS: i64 = 31 * 86_400_000;
 struct History {
     fixture: Fixture,
     setup: Setup,
+    is_compacted: bool,
     next_number: u8,
     /// The acknowledged records that the operator has not erased.
     acknowledged: Vec<u8>,
@@ -38,19 +40,15 @@ struct History {
     months_passed: i64,
 }
 
-fn is_compacted(fixture: &Fixture) -> bool {
-    fixture.seed.is_multiple_of(2)
-}
-
 impl History {
-    fn start(seed: u64, setup: Setup) -> Self {
+    fn start(seed: u64, setup: Setup, is_compacted: bool) -> Self {
         let mut fixture = start_ledger(
             seed,
             setup,
             "log.retention.ms=-1\nlog.cleaner.backoff.ms=2000\n",
         );
         fixture.alter_config((TOPIC_RESOURCE, TOPIC), "internal.segment.bytes", "200");
-        if is_compacted(&fixture) {
+        if is_compacted {
             for (key, value) in [
                 ("cleanup.policy", "compact"),
                 ("min.cleanable.dirty.ratio", "0"),
@@ -61,6 +59,7 @@ impl History {
         Self {
             fixture,
             setup,
+            is_compacted,
             next_number: 0,
             acknowledged: vec![0],
             at_risk_until: None,
@@ -80,9 +79,13 @@ impl History {
         }
         self.stop_all();
         disks::damage(&mut self.fixture, &backups, constant_replicas.len() < 2);
-        // A leader cannot repair a compacted segment, and this replica may be forced to lead.
-        if self.one_in(2) && !is_compacted(&self.fixture) {
-            disks::damage_segments(&mut self.fixture, &backups, &constant_replicas);
+        if self.one_in(2) {
+            disks::damage_segments(
+                &mut self.fixture,
+                &backups,
+                &constant_replicas,
+                self.is_compacted,
+            );
         }
         if self.one_in(2) {
             println!("restoring the metadata");
@@ -291,7 +294,7 @@ impl History {
             return;
         }
         if let Some(member) = leader(&self.fixture)
-            && is_compacted(&self.fixture)
+            && self.is_compacted
         {
             // Compaction leaves a gap in the place of this record.
             let mut request = produce_request(TOPIC, 0, self.fixture.batch(Some(&[]), Some(&[])));
@@ -321,12 +324,21 @@ impl History {
     }
 }
 
-#[test]
-fn surviving_records_outlast_random_mistakes() {
+fn run_histories(is_compacted: bool) {
     for (seed, setup) in seeds(3).flat_map(|seed| setups().map(move |it| (seed, it))) {
-        let mut history = History::start(seed, setup);
+        let mut history = History::start(seed, setup, is_compacted);
         for _ in 0..ROUNDS {
             history.run_round();
         }
     }
+}
+
+#[test]
+fn surviving_records_outlast_random_mistakes() {
+    run_histories(false);
+}
+
+#[test]
+fn compacted_records_outlast_random_mistakes() {
+    run_histories(true);
 }

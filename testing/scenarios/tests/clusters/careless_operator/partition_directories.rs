@@ -13,7 +13,8 @@ use scenarios::{Fixture, TOPIC, TOPIC_RESOURCE, produce_request, seeds};
 
 use super::health::is_healthy;
 use crate::ledger::{
-    Setup, has_unaccepted_rollback, leader, recover, set_aside, setups, start_ledger, stored,
+    Setup, delete_records, has_unaccepted_rollback, leader, recover, set_aside, setups,
+    start_ledger, stored,
 };
 use crate::restored_groups::{commit_offset, committed_offset};
 use crate::volumes::copy_log;
@@ -100,9 +101,7 @@ impl History {
                 if self.is_compacted {
                     self.produce(key, None);
                 } else {
-                    self.fixture.first_broker = member;
-                    assert_eq!(self.fixture.try_delete_records(TOPIC, offset + 1), 0);
-                    self.fixture.first_broker = 1;
+                    delete_records(&mut self.fixture, offset + 1);
                 }
             }
         }

@@ -307,8 +307,14 @@ fn tiered_records_outlast_random_mistakes() {
 
 #[test]
 fn sole_replica_with_older_directory_continues_after_uploaded_records() {
-    for store in STORES {
+    for (store, is_upgrading) in STORES.into_iter().flat_map(|it| [(it, false), (it, true)]) {
         let mut history = History::start(1, store);
+        for member in (0..history.fixture.cluster.len()).filter(|_| is_upgrading) {
+            history.fixture.cluster.set_previous_release(member, true);
+            history.fixture.stop_node(member);
+            history.fixture.start_node(member);
+            history.fixture.run_for_secs(20);
+        }
         history.fixture.reassign(TOPIC, &[2]);
         history
             .fixture

@@ -1,0 +1,86 @@
+//! Reads the leader's log once before a corrupt compacted log is replaced by a copy of it.
+//!
+//! The copy would stop at any corruption in the leader's log. The leader could not repair that from
+//! this replica's old segments, because they are compacted differently.
+
+use std::sync::Arc;
+
+use records::Batch;
+use types::Offset;
+
+use super::{FETCH_TIMEOUT, RepairFetch, decode_batches, repair_request};
+use crate::partitions::{Completeness, CopyReason, HostedPartition};
+use crate::runtime::calls::LANE_REPAIR;
+use crate::runtime::context::Context;
+use crate::{Replicas, locked};
+
+impl Replicas {
+    /// Marks the log for a copy if the leader can serve all of its offsets. A failed
+    /// check resumes with a later repair attempt.
+    pub(super) fn check_leader_for_copy(
+        &self,
+        cx: &mut Context<'_>,
+        hosted: Arc<HostedPartition>,
+        mut fetch: RepairFetch,
+    ) {
+        let checked = locked(&self.repairs.state)
+            .get_mut(&fetch.key)
+            .and_then(|it| it.checked.take());
+        let checked_end = checked
+            .filter(|(leader, _)| *leader == fetch.source)
+            .map(|(_, end)| end);
+        fetch.fetch_offset = checked_end
+            .unwrap_or_default()
+            .max(hosted.lock().log.local_start_offset());
+        let end = hosted.lock().log.log_end_offset();
+        self.read_leader(cx, hosted, fetch, end);
+    }
+
+    fn read_leader(
+        &self,
+        cx: &mut Context<'_>,
+        hosted: Arc<HostedPartition>,
+        mut fetch: RepairFetch,
+        end: Offset,
+    ) {
+        if fetch.fetch_offset >= end {
+            hosted.lock().completeness = Completeness::Differs(CopyReason::Unrepairable);
+            return self.schedule_repair_retry(cx, fetch.key);
+        }
+        let image = self.shared.image.load();
+        let Some(to) = self
+            .shared
+            .broker_target(&image, fetch.source, LANE_REPAIR, FETCH_TIMEOUT)
+        else {
+            return self.pause_leader_check(cx, fetch);
+        };
+        self.calls.send(
+            cx,
+            to,
+            repair_request(&fetch),
+            move |replicas, cx, response| {
+                let batches = decode_batches(response).unwrap_or_default();
+                match valid_end(&batches).filter(|it| *it > fetch.fetch_offset) {
+                    Some(next) => {
+                        fetch.fetch_offset = next;
+                        replicas.read_leader(cx, hosted, fetch, end);
+                    }
+                    None => replicas.pause_leader_check(cx, fetch),
+                }
+            },
+        );
+    }
+
+    fn pause_leader_check(&self, cx: &mut Context<'_>, fetch: RepairFetch) {
+        if let Some(state) = locked(&self.repairs.state).get_mut(&fetch.key) {
+            state.checked = Some((fetch.source, fetch.fetch_offset));
+        }
+        self.schedule_repair_retry(cx, fetch.key);
+    }
+}
+
+/// Returns the offset after the leading batches with valid checksums.
+fn valid_end(batches: &[Batch]) -> Option<Offset> {
+    let valid = batches.iter().take_while(|it| it.verify_crc().is_ok());
+    valid.last().map(|it| it.header().next_offset())
+}
