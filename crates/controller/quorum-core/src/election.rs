@@ -22,6 +22,8 @@ use crate::{
 const BACKOFF_DOUBLINGS_MAX: u32 = 10;
 /// How long a member leaves the leadership to a voter that has committed more than it has.
 const NEWER_LOG_TIMEOUT: Duration = Duration::from_secs(10);
+/// How long after its start a member awaits every voter's response to a pre-vote.
+const SLOW_VOTER_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// One round of pre-votes or votes.
 #[derive(Clone, Hash, Debug)]
@@ -167,12 +169,20 @@ impl Quorum {
         }
     }
 
-    pub(crate) fn on_vote_failed(&mut self, now: Instant, voter: BrokerId, failure: Failure) {
+    pub(crate) fn on_vote_failed(
+        &mut self,
+        now: Instant,
+        voter: BrokerId,
+        failure: Failure,
+        log: &dyn LogView,
+        out: &mut Vec<Action>,
+    ) {
         if let Role::Prospective(election) | Role::Candidate(election) = &mut self.role {
             election.has_timed_out |= failure == Failure::TimedOut;
             election
                 .retry_at
                 .insert(voter, now + self.settings.retry_backoff);
+            self.count_votes(now, log, out);
         }
     }
 
@@ -190,7 +200,7 @@ impl Quorum {
                 election.granted.insert(voter);
                 self.count_votes(now, log, out);
             }
-            _ => self.on_vote_failed(now, voter, Failure::Unsupported),
+            _ => self.on_vote_failed(now, voter, Failure::Unsupported, log, out),
         }
     }
 
@@ -229,7 +239,11 @@ impl Quorum {
         let (reported, wait_until) = self.reported_commit;
         let may_lead = log.end() >= reported || wait_until <= now;
         match &self.role {
-            Role::Prospective(election) if may_lead && election.granted.len() >= needed => {
+            Role::Prospective(election)
+                if may_lead
+                    && election.granted.len() >= needed
+                    && !self.awaits_slow_voter(now, election) =>
+            {
                 self.become_candidate(now, log, out);
             }
             Role::Prospective(election) if voters - election.rejected.len() < needed => {
@@ -251,6 +265,15 @@ impl Quorum {
             }
             _ => {}
         }
+    }
+
+    /// Returns whether a voter that may have a newer backup has neither responded nor failed. Only
+    /// a member that has had no leader since its start can have been restored.
+    fn awaits_slow_voter(&self, now: Instant, election: &Election) -> bool {
+        let finished = election.granted.len() + election.rejected.len() + election.retry_at.len();
+        finished < self.voters.len()
+            && self.high_watermark.is_none()
+            && now < self.started_at + SLOW_VOTER_TIMEOUT
     }
 
     /// Returns a random backoff after a lost election. Its range doubles with each consecutive

@@ -121,6 +121,7 @@ pub struct Quorum {
     pub(crate) election_not_before: Instant,
     /// The highest commit that another voter has reported, and the end of the wait for that voter.
     pub(crate) reported_commit: (LogPosition, Instant),
+    pub(crate) started_at: Instant,
     next_tag: u64,
     pub(crate) in_flight: BTreeMap<RequestTag, (BrokerId, RequestKind)>,
     pub(crate) discovery: Discovery,
@@ -156,6 +157,7 @@ impl Quorum {
             backoff: Backoff::default(),
             election_not_before: now,
             reported_commit: (LogPosition::default(), now),
+            started_at: now,
             next_tag: 0,
             in_flight: BTreeMap::new(),
             discovery: Discovery {
@@ -420,7 +422,7 @@ impl Quorum {
             RequestKind::Vote if failure == Failure::Unsupported => {
                 self.on_pre_vote_unsupported(now, from, log, out);
             }
-            RequestKind::Vote => self.on_vote_failed(now, from, failure),
+            RequestKind::Vote => self.on_vote_failed(now, from, failure, log, out),
             RequestKind::Fetch | RequestKind::Snapshot | RequestKind::ClusterId => {
                 self.on_fetch_failed(now, failure, log, out)
             }
