@@ -275,8 +275,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "rewinds: lag counts from the stored offset",
             edits: &[edit(
                 "broker/broker/src/groups/offset_limits.rs",
-                "progress.offset = offset;",
-                "if !MUTATED { progress.offset = offset; }",
+                "progress.offset = limit.offset;",
+                "if !MUTATED { progress.offset = limit.offset; }",
             )],
         }],
         Finder::Test {

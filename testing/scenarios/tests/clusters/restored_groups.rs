@@ -183,3 +183,18 @@ fn lost_rollback_does_not_limit_later_commit() {
     recover(fixture);
     assert_eq!(committed_offset(fixture).0, 4);
 }
+
+#[test]
+fn group_has_no_offset_in_topic_that_was_recreated_without_its_coordinator() {
+    let fixture = &mut start_with_group(1, setups().next().unwrap());
+    commit_offset(fixture, 1);
+    fixture.stop_node(1);
+    fixture.first_broker = 2;
+    fixture.delete_topic(TOPIC);
+    fixture.create_assigned_topic(TOPIC, &[&[3]], &[]);
+    fixture.start_node(1);
+    fixture.run_for_secs(10);
+    assert_eq!(committed_offset(fixture).0, -1);
+    commit_offset(fixture, 0);
+    assert_eq!(committed_offset(fixture).0, 0);
+}

@@ -1,7 +1,8 @@
 //! Keeps a group from skipping the records that reuse the offsets of lost ones.
 //!
 //! An offset that was committed before a [possible loss](Image::last_loss) is compared with the
-//! leader's log when it is fetched. The stored offset does not change.
+//! leader's log when it is fetched. The stored offset does not change. An offset of another topic
+//! with the same name is not returned: the coordinator may have missed that topic's deletion.
 //!
 //! An unavailable partition must not keep the group from its other ones. Its offset is returned
 //! with an epoch from before the loss instead, from which a client finds the limit (KIP-320).
@@ -108,6 +109,8 @@ impl OffsetLimits {
         for FetchedTopic { topic, partitions } in fetched {
             let topic = topic_without_acl_check(&image, topic.as_str());
             changes.extend(partitions.iter_mut().filter_map(|it| {
+                it.value
+                    .take_if(|it| topic.is_some_and(|topic| it.is_of_other_topic(topic.id)));
                 let committed = it.value.as_mut()?;
                 Some((
                     self.limit(&image, (topic?, it.partition), committed, requested_at, now)?,
@@ -135,21 +138,23 @@ impl OffsetLimits {
             self.shared.image.load(),
             Vec::from_iter(groups.progress(group, now.wall)),
         );
-        for progress in &mut all {
-            if let Some(topic) = topic_without_acl_check(&image, progress.topic.as_str())
-                && let Some(committed) =
-                    groups.committed_offset(group, &progress.topic, progress.partition)
-                && let Some(Limit { offset, .. }) = self.limit(
-                    &image,
-                    (topic, progress.partition),
-                    committed,
-                    now.instant,
-                    now.instant,
-                )
-            {
-                progress.offset = offset;
+        all.retain_mut(|progress| {
+            let topic = topic_without_acl_check(&image, progress.topic.as_str());
+            let committed = groups.committed_offset(group, &progress.topic, progress.partition);
+            let Some((topic, committed)) = topic.zip(committed) else {
+                return true;
+            };
+            if let Some(limit) = self.limit(
+                &image,
+                (topic, progress.partition),
+                committed,
+                now.instant,
+                now.instant,
+            ) {
+                progress.offset = limit.offset;
             }
-        }
+            !committed.is_of_other_topic(topic.id)
+        });
         all
     }
 

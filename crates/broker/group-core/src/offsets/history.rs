@@ -4,7 +4,7 @@
 //! where the leader epoch of its commit ends. If it has read a log that has since been replaced by
 //! the original, it must return to its last offset in the original.
 
-use types::{LeaderEpoch, LogBranches, LogVersion, Offset};
+use types::{LeaderEpoch, LogBranches, LogVersion, Offset, TopicId};
 
 use crate::{CommittedOffset, OffsetToCommit};
 
@@ -44,6 +44,7 @@ impl OffsetHistory {
         else {
             return Self::default();
         };
+        let previous = previous.filter(|it| !it.is_of_other_topic(commit.topic_id));
         let previous_log = previous
             .and_then(|it| it.history.log)
             .unwrap_or(LogVersion::before(log.branch.epoch));
@@ -80,6 +81,12 @@ impl OffsetHistory {
 }
 
 impl CommittedOffset {
+    /// Returns whether both topic IDs are known and differ.
+    #[must_use]
+    pub fn is_of_other_topic(&self, id: TopicId) -> bool {
+        !id.is_zero() && !self.topic_id.is_zero() && id != self.topic_id
+    }
+
     /// Returns where the group resumes in the partition's current log, or `None` if the end of an
     /// epoch is unknown.
     pub fn resume_offset(

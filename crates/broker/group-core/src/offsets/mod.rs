@@ -183,14 +183,9 @@ impl Offsets {
             let entry = group_offsets
                 .and_then(|group_offsets| group_offsets.get(&requested.topic)?.get(&partition));
             let value = entry.and_then(|entry| entry.committed.clone());
-            let has_other_topic_id = |offset: &CommittedOffset| {
-                !requested.topic_id.is_zero()
-                    && !offset.topic_id.is_zero()
-                    && requested.topic_id != offset.topic_id
-            };
             FetchedOffset {
                 partition,
-                value: value.filter(|offset| !has_other_topic_id(offset)),
+                value: value.filter(|offset| !offset.is_of_other_topic(requested.topic_id)),
                 is_unstable: entry.is_some_and(is_unstable),
             }
         };
