@@ -125,6 +125,16 @@ impl Zookeeper {
     /// running process.
     pub(super) fn on_id_taken(&mut self, now: Now, data: &[u8], stat: Stat, effects: &mut Effects) {
         if self.id_conflict_deadline == Instant::NEVER {
+            let session = stat.ephemeral_owner;
+            if self
+                .id_owner
+                .as_ref()
+                .is_some_and(|it| it.session == session)
+            {
+                // The session has outlived the deadline, so its process is still running.
+                let running = format!("(its ZooKeeper session {session:#x} does not end)");
+                return self.fail_duplicate_id(&running, effects);
+            }
             let timeout = self.session.map_or(Duration::ZERO, |(_, timeout)| timeout);
             self.id_conflict_deadline = now.instant + timeout * SESSION_TIMEOUTS_TO_WAIT;
         }
@@ -226,14 +236,13 @@ impl Zookeeper {
         self.fail(reason, effects);
     }
 
-    /// Exits if the conflicting session has outlived the deadline, which means that its process is
-    /// still running.
+    /// Reads the znode again at the deadline. The notification of its deletion may be waiting
+    /// behind other responses.
     pub(super) fn check_id_conflict_deadline(&mut self, now: Now, effects: &mut Effects) {
         if self.id_conflict_deadline <= now.instant {
             self.id_conflict_deadline = Instant::NEVER;
-            let session = self.id_owner.as_ref().map_or(0, |owner| owner.session);
-            let running = format!("(its ZooKeeper session {session:#x} does not end)");
-            self.fail_duplicate_id(&running, effects);
+            let path = paths::broker_id(self.settings.node);
+            self.read_znode(OperationPurpose::RegistrationOwner, &path, effects);
         }
     }
 

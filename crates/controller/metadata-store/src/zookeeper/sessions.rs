@@ -191,7 +191,7 @@ impl Zookeeper {
             }
             Change::Deleted => {
                 self.on_broker_down(broker, effects);
-                let is_waiting = self.id_conflict_deadline != Instant::NEVER;
+                let is_waiting = self.id_owner.is_some();
                 if broker == self.settings.node && (self.is_registered || is_waiting) {
                     // The znode was deleted manually, or the session that this node was waiting for
                     // has expired.

@@ -88,6 +88,38 @@ fn copied_log_directory_cannot_take_over_broker_id() {
 }
 
 #[test]
+fn late_notice_of_expired_session_is_no_conflict() {
+    let mut test_cluster = ZookeeperCluster::without_faults(1, 5);
+    campaign_all(&mut test_cluster);
+    wait_for_controller(&mut test_cluster, ControllerEpoch(0));
+    test_cluster.disks[0] = new_disk();
+    test_cluster.restart(0);
+    test_cluster.advance(Duration::from_secs(2));
+    let (end, mut events) = (
+        test_cluster.now.instant + Duration::from_secs(60),
+        Vec::new(),
+    );
+    while test_cluster.zookeeper.next_event() < end {
+        events.extend(
+            test_cluster
+                .zookeeper
+                .run(test_cluster.zookeeper.next_event()),
+        );
+    }
+    test_cluster.now.instant = end;
+    test_cluster.with_store(0, |store, now, effects| store.tick(now, effects));
+    events.retain(|(client, _)| *client == test_cluster.client(0));
+    for (_, event) in events {
+        test_cluster.with_store(0, |store, now, effects| {
+            store.on_zookeeper_event(now, event, effects)
+        });
+    }
+    test_cluster.advance(Duration::from_secs(1));
+    assert_eq!(test_cluster.exits, [None]);
+    assert!(test_cluster.instances[0].is_registered());
+}
+
+#[test]
 fn node_with_new_disk_waits_for_old_session_to_expire() {
     let mut test_cluster = ZookeeperCluster::without_faults(1, 5);
     campaign_all(&mut test_cluster);
