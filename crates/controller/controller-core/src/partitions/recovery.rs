@@ -38,6 +38,7 @@ pub struct Recoveries {
     removed_logs: RemovedLogs,
     /// The registrations of brokers that may never report: Kafka, and releases before 0.4.0.
     silent_brokers: BTreeMap<BrokerId, BrokerEpoch>,
+    updated_at: Instant,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -75,6 +76,7 @@ impl Recoveries {
 
     /// Starts a recovery for each partition that needs one, and drops all others.
     pub fn update(&mut self, cluster: Cluster<'_>, now: Instant) {
+        self.updated_at = now;
         self.logs_ahead.remove_obsolete(cluster.image);
         let mut before = std::mem::take(&mut self.partitions);
         for topic in cluster.image.topics().iter() {
@@ -160,7 +162,8 @@ impl Recoveries {
         comparisons.any(|it| it.awaits_live_replicas(now) || it.awaits_recall())
     }
 
-    /// Returns the live replica with the best log, for an unclean election by the operator.
+    /// Returns the live replica with the best log, for an unclean election by the operator. Returns
+    /// `None` while reports are due, as when the partition has changed behind a queued request.
     pub(super) fn best_live_replica(
         &self,
         cluster: Cluster<'_>,
@@ -168,7 +171,7 @@ impl Recoveries {
     ) -> Option<BrokerId> {
         let comparison = self
             .compare(cluster, key)
-            .filter(|it| !it.awaits_recall())?;
+            .filter(|it| !it.awaits_recall() && !it.awaits_live_replicas(self.updated_at))?;
         comparison.best_of(|replica| comparison.is_live(replica))
     }
 

@@ -264,3 +264,15 @@ fn unclean_election_waits_for_recalled_log() {
     assert_eq!(fixture.leader_at(START), -1);
     assert_eq!(fixture.leader_at(START + REPORT_TIMEOUT), 3);
 }
+
+#[test]
+fn unclean_election_fails_while_reports_are_due() {
+    let mut fixture = Fixture::with_topic(&[1, 2], "false");
+    for (broker, elections) in [(1, 0), (2, 1)] {
+        fixture.report(broker, (0, 100));
+        let kind = ElectionType::Unclean(&fixture.recoveries);
+        let decision =
+            decide_elect_leaders(fixture.simulation.cluster(), kind, &PartitionsToElect::All);
+        assert_eq!(decision.records.len(), elections);
+    }
+}

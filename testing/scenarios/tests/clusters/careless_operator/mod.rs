@@ -79,7 +79,8 @@ impl History {
         }
         self.stop_all();
         disks::damage(&mut self.fixture, &backups, constant_replicas.len() < 2);
-        if self.one_in(2) {
+        let has_damaged_segments = self.one_in(2);
+        if has_damaged_segments {
             disks::damage_segments(
                 &mut self.fixture,
                 &backups,
@@ -107,7 +108,8 @@ impl History {
         println!("logs {logs:?}, acknowledged {:?}", self.acknowledged);
         self.acknowledged
             .retain(|number| logs.iter().any(|log| log.contains(number)));
-        self.start_all();
+        // A compacted log can be repaired only if an intact one wins the election.
+        self.start_all(!(self.is_compacted && has_damaged_segments));
         self.repair_and_check(&logs);
     }
 
@@ -192,10 +194,10 @@ impl History {
     }
 
     /// Starts the nodes in any order. Some have a full disk, and the last one may be very late.
-    fn start_all(&mut self) {
+    fn start_all(&mut self, may_risk_records: bool) {
         let order = self.random_order();
         for &member in &order {
-            if Some(&member) == order.last() && self.one_in(4) {
+            if Some(&member) == order.last() && self.one_in(4) && may_risk_records {
                 println!("member {member} is late");
                 // The partition stops waiting for it after five minutes.
                 self.put_records_at_risk();
@@ -211,7 +213,9 @@ impl History {
                 self.fixture.start_node(member);
             }
             self.pause_and_write();
-            self.maybe_force_election(member);
+            if may_risk_records {
+                self.maybe_force_election(member);
+            }
         }
     }
 
