@@ -24,6 +24,8 @@ pub struct BrokerReport {
     /// The time of a rollback of the metadata that the operator has not accepted. Unknown if
     /// `listener_problems` is an error.
     pub unaccepted_rollback: Option<i64>,
+    /// The path of one log of each topic that the metadata lacks.
+    pub unknown_logs: Vec<String>,
     pub directories: Result<Vec<LogDirectoryState>, ClientError>,
     /// The brokers that are fenced according to this broker's metadata. Empty if it does not report
     /// them.
@@ -88,9 +90,12 @@ fn inspect_broker(
     let problems =
         propagate_connection_error(persistent_problems(connection, topics, retry_limit))?;
     let listener_problems = propagate_connection_error(connection.listener_problems(id))?;
-    let unaccepted_rollback = match listener_problems {
-        Ok(_) => connection.unaccepted_rollback(id)?,
-        Err(_) => None,
+    let (unaccepted_rollback, unknown_logs) = match listener_problems {
+        Ok(_) => (
+            connection.unaccepted_rollback(id)?,
+            connection.unknown_logs(id)?,
+        ),
+        Err(_) => (None, Vec::new()),
     };
     let directories = propagate_connection_error(connection.log_directories(id))?;
     let fenced = connection.fenced_brokers()?;
@@ -108,6 +113,7 @@ fn inspect_broker(
         problems,
         listener_problems,
         unaccepted_rollback,
+        unknown_logs,
         directories,
         fenced,
         quorum,

@@ -63,6 +63,11 @@ impl Connection {
         Ok(values.first().and_then(|it| it.parse().ok()))
     }
 
+    /// Returns the path of one log of each topic that the metadata lacks.
+    pub(crate) fn unknown_logs(&mut self, broker: i32) -> Result<Vec<String>, ClientError> {
+        self.broker_values(broker, STRAYS_KEY)
+    }
+
     fn broker_values(&mut self, broker: i32, key: &str) -> Result<Vec<String>, ClientError> {
         let request = DescribeConfigsRequest {
             resources: vec![DescribeConfigsResource {

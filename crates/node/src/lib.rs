@@ -36,7 +36,7 @@ pub use parts::{ControllerParts, controller_settings};
 pub use peers::NodeCredentials;
 pub use quorum_recovery::{LogSummary, RecoveryError, inspect_metadata_log, make_sole_voter};
 pub use readiness::{NotReady, ReadinessCheck};
-pub use restore::declare_restore;
+pub use restore::{RestoredMetadata, declare_restore};
 pub use stop_checker::{CheckNumber, StopCheckError, StopCheckResult, StopChecker};
 pub use zookeeper::zookeeper_client_settings;
 

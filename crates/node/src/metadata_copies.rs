@@ -12,7 +12,7 @@ use settings::BrokerConfig;
 use crate::NodeEnvironment;
 use crate::directories::Directories;
 use crate::parts::{metadata_partition, open_metadata_log};
-use crate::restore::declare_restore;
+use crate::restore::{RestoredMetadata, declare_restore};
 
 #[derive(Debug, thiserror::Error)]
 pub enum MetadataCopyError {
@@ -133,7 +133,12 @@ pub fn rejoin_quorum(
     drop(directories);
     // The broker may have applied the discarded metadata. That matters only for its partitions.
     if has_partitions {
-        declare_restore(disk, &config.log_dirs, environment.now.wall)?;
+        declare_restore(
+            disk,
+            &config.log_dirs,
+            RestoredMetadata::AnyOrigin,
+            environment.now.wall,
+        )?;
     } else if config.roles.broker {
         for path in &config.log_dirs {
             LogDirectory::reset_history(disk, path, |_| String::new())?;

@@ -7,12 +7,22 @@ use metadata::HistoryStamp;
 use partition_log::{LogDirectory, LogError};
 use types::Timestamp;
 
+/// The metadata that a broker accepts after a declared restore.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum RestoredMetadata {
+    /// An older or newer version of the metadata that it has used.
+    SameOrigin,
+    /// Also metadata that was created anew, with other topics, users and ACLs.
+    AnyOrigin,
+}
+
 /// Makes the broker's next registration record a rollback of the metadata. Returns the directories
 /// that were changed, which are the formatted ones. A broker without a backup has none, and uses
 /// its existing unformatted directories.
 pub fn declare_restore<'a>(
     disk: &dyn Disk,
     log_dirs: &'a [PathBuf],
+    metadata: RestoredMetadata,
     now: Timestamp,
 ) -> Result<Vec<&'a PathBuf>, LogError> {
     let is_formatted = |path: &&PathBuf| LogDirectory::cluster_id_at(disk, path).is_some();
@@ -25,7 +35,11 @@ pub fn declare_restore<'a>(
     for path in &declared {
         LogDirectory::reset_history(disk, path, |previous| {
             let previous = previous.as_deref().and_then(HistoryStamp::parse);
-            HistoryStamp::declared_restore(previous, now).to_string()
+            let mut stamp = HistoryStamp::declared_restore(previous, now);
+            if metadata == RestoredMetadata::AnyOrigin {
+                stamp.origin = None;
+            }
+            stamp.to_string()
         })?;
     }
     Ok(declared)

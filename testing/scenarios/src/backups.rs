@@ -1,5 +1,6 @@
 //! The operator's steps in backing up and restoring the metadata.
 
+use node::RestoredMetadata;
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
@@ -10,8 +11,18 @@ use crate::Fixture;
 impl Fixture {
     /// Runs `cluster declare-restore` on a stopped broker.
     pub fn declare_restore(&self, member: usize) {
+        self.declare(member, RestoredMetadata::SameOrigin);
+    }
+
+    /// Like [`Self::declare_restore`], with `--new-metadata`.
+    pub fn declare_new_metadata(&self, member: usize) {
+        self.declare(member, RestoredMetadata::AnyOrigin);
+    }
+
+    fn declare(&self, member: usize, metadata: RestoredMetadata) {
         let (directories, now) = (["/data".into()], self.cluster.simulation.wall());
-        node::declare_restore(&self.disk(member), &directories, now).expect("a stopped broker");
+        node::declare_restore(&self.disk(member), &directories, metadata, now)
+            .expect("a stopped broker");
     }
 
     /// Returns the persistent znodes.

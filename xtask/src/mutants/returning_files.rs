@@ -298,4 +298,60 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "share_group_skips_no_record",
         },
     ),
+    (
+        &[Mutant {
+            name: "files: older voters do not wait for a slow one",
+            edits: &[edit(
+                "controller/quorum-core/src/election.rs",
+                "finished < self.voters.len()",
+                "finished < self.voters.len() && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "newest_backup_leads",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "files: a recreated topic inherits offsets",
+            edits: &[edit(
+                "broker/group-core/src/offsets/history.rs",
+                "id != self.topic_id",
+                "id != self.topic_id && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "recreated_without_its_coordinator",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "files: a declaration accepts any metadata",
+            edits: &[edit(
+                "formats/metadata/src/history.rs",
+                "previous.and_then(|it| it.origin)",
+                "previous.and_then(|it| it.origin).filter(|_| !MUTATED)",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "rejects_new_metadata",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "files: a forced election does not wait for reports",
+            edits: &[edit(
+                "controller/controller-core/src/partitions/recovery.rs",
+                "!it.awaits_live_replicas(self.updated_at)",
+                "(MUTATED || !it.awaits_live_replicas(self.updated_at))",
+            )],
+        }],
+        Finder::Test {
+            target: "decisions",
+            name: "while_reports_are_due",
+        },
+    ),
 ];

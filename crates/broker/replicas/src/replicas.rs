@@ -19,6 +19,7 @@ use crate::fetcher::throttles::ReplicationThrottles;
 use crate::fetcher::unreachable_leaders::UnreachableLeaders;
 use crate::monitoring::elr_ages::ElrAges;
 use crate::monitoring::losses::Losses;
+use crate::monitoring::unknown_logs::UnknownLogs;
 use crate::partitions::leader_isolation::LeaderIsolation;
 use crate::partitions::substitutes::Substitutes;
 use crate::partitions::{DeferredLogs, PartitionTable, Proposals, RemovedLogs};
@@ -42,6 +43,7 @@ pub struct Replicas {
     pub partitions: PartitionTable,
     pub deferred_logs: DeferredLogs,
     pub removed_logs: RemovedLogs,
+    pub(crate) unknown_logs: UnknownLogs,
     pub(crate) substitutes: Substitutes,
     /// The log directories in the order of `log.dirs`, with `None` for those that have failed or
     /// are closed. The lock is held during disk I/O, so requests and timers use
@@ -110,6 +112,7 @@ impl Replicas {
             partitions: PartitionTable::default(),
             deferred_logs: DeferredLogs::default(),
             removed_logs: RemovedLogs::default(),
+            unknown_logs: UnknownLogs::default(),
             substitutes: Substitutes::load(&directories),
             file_cache: directories.first().map(LogDirectory::file_cache),
             directory_handles: Mutex::new(directories.iter().map(|it| Some(it.handle())).collect()),

@@ -42,6 +42,8 @@ pub struct HistoryStamp {
     applied: Option<AppliedMetadata>,
     /// When the operator declared a restore, or `NONE`.
     pub declared_at: Timestamp,
+    /// The ID of the first term, or `None` if any metadata is acceptable.
+    pub origin: Option<Uuid>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -49,7 +51,6 @@ struct AppliedMetadata {
     term_number: u32,
     position: Position,
     term_id: Uuid,
-    origin: Uuid,
 }
 
 /// How the metadata relates to a broker's stamp.
@@ -75,6 +76,7 @@ impl HistoryStamp {
             rollback: known.max(leader_epoch_floor(now)),
             applied: None,
             declared_at: now,
+            origin: previous.and_then(|it| it.origin),
         }
     }
 
@@ -90,16 +92,17 @@ impl HistoryStamp {
         let fields = Vec::from_iter(text.split(' '));
         let (rollback, fields) = fields.split_first()?;
         let rollback = parse_rollback(rollback)?;
-        let (applied, declared_at) = match fields {
-            ["restored", declared_at, ..] => (None, Timestamp(declared_at.parse().ok()?)),
+        let (applied, declared_at, origin) = match fields {
+            ["restored", declared_at, rest @ ..] => {
+                (None, Timestamp(declared_at.parse().ok()?), rest.first())
+            }
             [origin, number, id, epoch, offset, ..] => {
                 let applied = AppliedMetadata {
                     term_number: number.parse().ok()?,
                     position: parse_position(epoch, offset)?,
                     term_id: id.parse().ok()?,
-                    origin: origin.parse().ok()?,
                 };
-                (Some(applied), Timestamp::NONE)
+                (Some(applied), Timestamp::NONE, Some(origin))
             }
             _ => return None,
         };
@@ -107,6 +110,7 @@ impl HistoryStamp {
             rollback,
             applied,
             declared_at,
+            origin: origin.map(|it| it.parse()).transpose().ok()?,
         })
     }
 }
@@ -115,9 +119,14 @@ impl fmt::Display for HistoryStamp {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let rollback = self.rollback;
         let Some(applied) = self.applied else {
-            return write!(f, "{rollback} restored {}", self.declared_at.0);
+            write!(f, "{rollback} restored {}", self.declared_at.0)?;
+            return self.origin.iter().try_for_each(|it| write!(f, " {it}"));
         };
-        let (origin, number, id) = (applied.origin, applied.term_number, applied.term_id);
+        let (origin, number, id) = (
+            self.origin.unwrap_or_default(),
+            applied.term_number,
+            applied.term_id,
+        );
         let Position { epoch, offset } = applied.position;
         write!(f, "{rollback} {origin} {number} {id} {epoch} {offset}")
     }
@@ -156,8 +165,8 @@ impl Image {
                 term_number,
                 position: self.position(),
                 term_id: self.term(term_number)?.id,
-                origin: self.origin()?,
             }),
+            origin: Some(self.origin()?),
             declared_at: Timestamp::NONE,
         })
     }
@@ -173,12 +182,13 @@ impl Image {
     /// stamp.
     #[must_use]
     pub fn check_stamp(&self, stamp: HistoryStamp) -> StampCheck {
+        if let Some((expected, found)) = stamp.origin.zip(self.origin())
+            && expected != found
+        {
+            return StampCheck::OtherOrigin { expected, found };
+        }
         match (stamp.applied, self.origin()) {
             (Some(_), None) => StampCheck::Contained,
-            (Some(applied), Some(found)) if applied.origin != found => StampCheck::OtherOrigin {
-                expected: applied.origin,
-                found,
-            },
             _ if stamp.rollback > self.last_rollback() => StampCheck::NewRollback,
             (None, _) if stamp.declared_at > self.declarations_handled_until() => {
                 StampCheck::NewRollback

@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use client::FetchedRecord;
 use environment_os::OsDisk;
-use partition_log::{LogError, Stray};
+use partition_log::{DirectoryKind, LogError, Stray};
 use records::{AppendLimits, Batch, BatchError, Record};
 use serde_json::json;
 
@@ -39,7 +39,7 @@ pub(super) fn run(command: &StraysCommand, output: &Output) -> Result<(), Failur
             None => list(directories, output),
         },
         StraysCommand::Read { path, format } => read(
-            &open(path)?,
+            &open_for_reading(path)?,
             &Format::select(format.as_deref(), output.is_json())?,
         ),
         StraysCommand::Delete {
@@ -65,6 +65,12 @@ fn open(path: &Path) -> Result<Stray, Failure> {
                 "Use a path that `highwater storage strays list LOG_DIR` prints on the broker.",
             )
         })
+}
+
+/// Also opens the log of an unknown topic, which keeps its name.
+fn open_for_reading(path: &Path) -> Result<Stray, Failure> {
+    let log = Stray::open_as(&OsDisk, path, DirectoryKind::Log).map_err(to_failure)?;
+    log.map_or_else(|| open(path), Ok)
 }
 
 fn list(directories: &[PathBuf], output: &Output) -> Result<(), Failure> {

@@ -207,7 +207,13 @@ fn rollback_is_not_accepted_while_partitions_wait_for_broker() {
     let first = wait_until_ready(spawn_node(&first, &data.path().join("1")));
     let empty = [data.path().join("2")];
     fs::create_dir(&empty[0]).unwrap();
-    node::declare_restore(&environment_os::OsDisk, &empty, types::Timestamp(1)).unwrap();
+    node::declare_restore(
+        &environment_os::OsDisk,
+        &empty,
+        node::RestoredMetadata::SameOrigin,
+        types::Timestamp(1),
+    )
+    .unwrap();
     let settings = format!("node.id=2\nprocess.roles=broker\n{common}");
     let second = wait_until_ready(spawn_node(&settings, &empty[0]));
     assert_eq!(
@@ -315,4 +321,27 @@ fn quorum_is_inspected_with_settings_from_environment() {
         String::from_utf8_lossy(&output.stderr).contains("majority"),
         "{output:?}"
     );
+}
+
+#[test]
+fn log_of_unknown_topic_is_reported_until_it_is_removed() {
+    let (data, other) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+    single_node(data.path()).stop(Signal::TERM);
+    write_three_segments(other.path());
+    let log = data.path().join("orders-0");
+    fs::rename(other.path().join("orders-0"), &log).unwrap();
+    let node = single_node(data.path());
+    let (code, text) = run_until_output_contains(&node, "cluster health", "is healthy");
+    assert!(code == 0 && text.contains(log.to_str().unwrap()), "{text}");
+    let strays = |command| {
+        nodes::highwater()
+            .args(["storage", "strays", command])
+            .arg(&log)
+            .output()
+            .unwrap()
+    };
+    assert!(!strays("read").stdout.is_empty());
+    assert_eq!(strays("delete").status.code(), Some(2));
+    fs::remove_dir_all(&log).unwrap();
+    assert!(!run(&node, "cluster health", "").1.contains("unknown topic"));
 }

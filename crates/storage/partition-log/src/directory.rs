@@ -342,7 +342,7 @@ impl LogDirectory {
 
     #[must_use]
     pub fn has_log(&self, partition: &TopicPartition) -> bool {
-        self.disk().exists(&self.path().join(partition.to_string()))
+        self.handle().has_log(partition)
     }
 
     /// Returns whether a partition's directory was listed at startup, and has another topic ID. A

@@ -1,7 +1,7 @@
 //! The transaction index (`.txnindex`) of each segment, which lists its aborted transactions.
 //!
-//! An index that is lost, outdated or malformed never means "nothing was aborted": it is rebuilt from the
-//! markers in the log before it is used.
+//! An index that is lost, outdated or malformed never means "nothing was aborted": it is rebuilt
+//! from the markers in the log before it is used.
 
 use std::ops::Range;
 

@@ -108,6 +108,19 @@ impl Findings {
         self.warnings.extend(replica_findings(broker, &set_aside));
     }
 
+    fn add_unknown_logs(&mut self, broker: i32, paths: &[String]) {
+        for path in paths.iter().take(REPLICAS_LISTED_MAX) {
+            self.warnings.push(format!(
+                "unknown topic: broker {broker} has logs of a topic that the metadata lacks, such \
+                 as {path}; read them with `highwater storage strays read PATH`, or remove them"
+            ));
+        }
+        if let more @ 1.. = paths.len().saturating_sub(REPLICAS_LISTED_MAX) {
+            self.warnings
+                .push(format!("unknown topic: {more} more on broker {broker}"));
+        }
+    }
+
     fn add_unknown(&mut self, subject: &str, error: &ClientError) {
         self.is_denied |= error.is_denied();
         let remedy = match error.is_denied() {
@@ -301,6 +314,7 @@ impl ClusterStatus {
                     findings.add_unknown(&format!("the log directories of broker {id}"), error);
                 }
             }
+            findings.add_unknown_logs(id, &report.unknown_logs);
             match &report.listener_problems {
                 Ok(problems) => {
                     let describe =

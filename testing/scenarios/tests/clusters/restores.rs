@@ -391,17 +391,20 @@ fn rollback_renews_transactional_producers_and_epochs_of_added_partitions() {
 }
 
 #[test]
-fn broker_rejects_new_metadata_until_restore_is_declared() {
+fn broker_rejects_new_metadata_until_it_is_declared() {
     let fixture = &mut start_ledger(1, setups().next().unwrap(), "");
     restore(fixture, &[]);
     let metadata_log = "/data/__cluster_metadata-0".as_ref();
     fixture.disk(0).remove_dir_all(metadata_log).unwrap();
     fixture.start_node(0);
-    fixture.start_node(1);
-    fixture.wait_until("the broker to exit", |it| it.exit_reason(1).is_some());
-    let reason = fixture.cluster.reap_exited_node(1).unwrap();
-    assert!(reason.contains("cluster declare-restore"), "{reason}");
-    fixture.declare_restore(1);
+    for _ in 0..2 {
+        fixture.start_node(1);
+        fixture.wait_until("the broker to exit", |it| it.exit_reason(1).is_some());
+        let reason = fixture.cluster.reap_exited_node(1).unwrap();
+        assert!(reason.contains("cluster declare-restore"), "{reason}");
+        fixture.declare_restore(1);
+    }
+    fixture.declare_new_metadata(1);
     fixture.start_node(1);
     fixture.wait_until("an active broker", |it| it.image().is_active(broker_id(1)));
     assert!(has_unaccepted_rollback(fixture));

@@ -43,6 +43,7 @@ const LISTENER_PROBLEMS_KEY: &str = "highwater.listener.problems";
 
 /// Pseudo topic config key that a client sends to query the records that replicas have set aside.
 /// They are not problems, which would make older clients report the cluster as unhealthy.
+/// For a broker, the key returns the paths of the logs of unknown topics.
 const STRAYS_KEY: &str = "highwater.replica.strays";
 
 /// Error code and message for a resource that cannot be described.
@@ -266,7 +267,9 @@ fn requested_strays(
         let strays = replicas.describe_strays(topic).into_iter();
         strays.chain(replicas.describe_uncatalogued_objects(topic.id))
     });
+    let unknown = is_broker_queried_for(resource, STRAYS_KEY).then(|| replicas.unknown_logs());
     values
+        .chain(unknown.iter().flatten().map(|it| it.display().to_string()))
         .map(|value| diagnostic_entry(STRAYS_KEY, value))
         .collect()
 }
@@ -297,14 +300,18 @@ fn topic_queried_for<'a>(
     is_requested.then_some(topic)
 }
 
+fn is_broker_queried_for(resource: &DescribeConfigsResource, key: &str) -> bool {
+    let mut keys = resource.configuration_keys.iter().flatten();
+    resource.resource_type == BROKER && keys.any(|it| it.as_str() == key)
+}
+
 /// Returns an entry for each listener whose dynamic settings are unusable, if the request contains
 /// [`LISTENER_PROBLEMS_KEY`].
 fn requested_listener_problems(
     security: &ListenerSecurity,
     resource: &DescribeConfigsResource,
 ) -> Vec<DescribeConfigsResourceResult> {
-    let mut keys = resource.configuration_keys.iter().flatten();
-    if resource.resource_type != BROKER || !keys.any(|key| key.as_str() == LISTENER_PROBLEMS_KEY) {
+    if !is_broker_queried_for(resource, LISTENER_PROBLEMS_KEY) {
         return Vec::new();
     }
     let problems = security.problems().into_iter();

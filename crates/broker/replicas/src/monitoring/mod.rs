@@ -7,3 +7,4 @@ pub mod losses;
 pub mod problems;
 pub mod replica_views;
 mod set_aside;
+pub(crate) mod unknown_logs;

@@ -60,6 +60,7 @@ impl Replicas {
                 self.directories.note_progress();
             });
             self.postpone_recovery_of_unknown_logs(directory, &image);
+            self.unknown_logs.add_directory(index, directory, &image);
         }
         if self.offline_directories.paths().is_empty() {
             self.removed_logs.mark_complete();

@@ -99,6 +99,9 @@ pub(crate) struct DeclareRestoreCommand {
     /// Accept log directories for which there is no backup.
     #[arg(long, conflicts_with = "zookeeper_only")]
     pub(crate) allow_empty: bool,
+    /// Also accept metadata that was created anew, without the former topics, users and ACLs.
+    #[arg(long, conflicts_with = "zookeeper_only")]
+    pub(crate) new_metadata: bool,
     #[command(flatten)]
     pub(crate) sources: SettingSources,
 }

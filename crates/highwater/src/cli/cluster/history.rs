@@ -10,6 +10,7 @@ use environment_os::OsDisk;
 use metadata::{
     ACCEPTED_LOGS_SETTING, TAKEOVER_ACCEPTS_LOSS_SETTING, TAKEOVER_SETTING, UNACCEPTED_ROLLBACK,
 };
+use node::RestoredMetadata;
 use partition_log::LogDirectory;
 use serde_json::json;
 use settings::BrokerConfig;
@@ -50,7 +51,11 @@ pub(crate) fn declare_restore(
         ));
     }
     let now = offline_environment(Arc::new(OsDisk)).now.wall;
-    let changed = node::declare_restore(&OsDisk, &config.log_dirs, now);
+    let metadata = match command.new_metadata {
+        true => RestoredMetadata::AnyOrigin,
+        false => RestoredMetadata::SameOrigin,
+    };
+    let changed = node::declare_restore(&OsDisk, &config.log_dirs, metadata, now);
     let changed = changed.map_err(|error| Failure::new(FAILED, error.to_string(), ""))?;
     if changed.is_empty() {
         return Err(Failure::new(

@@ -198,13 +198,14 @@ fn describe(best: &Survivor, lost: &[i32], dry_run: bool) -> String {
          Metadata changes from offset {end} on, if there were any, are lost:\n\
          - New topics and partitions are unknown, and deleted ones return empty.\n\
          - Settings, ACLs, users and quotas have their earlier values.\n\
-         - A replica that was moved is back on its former broker, without its records.\n\
+         - A replica that was moved is copied back to its former broker.\n\
          - After a lost ISR or leader change, an outdated replica can become the leader,\n  \
          which loses acknowledged records.\n\n\
          Never start {lost} with the old disk: that could split the cluster.\n\
          After the recovery, run `highwater cluster declare-restore FILE` on every broker.\n\
          Start node {id}, then the brokers, and add voters with\n\
          `highwater cluster controller add`. Check the ACLs and users, and then run\n\
-         `highwater cluster accept-history`.\n"
+         `highwater cluster accept-history`. If brokers are gone too, also run\n\
+         `highwater cluster elect-leaders --all --type unclean --accept-loss`.\n"
     )
 }

@@ -4,7 +4,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use environment::{Disk, DiskUsage, File, OpenMode};
-use types::{DirectoryId, Instant};
+use types::{DirectoryId, Instant, TopicPartition};
 
 use super::identity::META_PROPERTIES_FILE;
 use crate::environment::DirectoryState;
@@ -28,6 +28,11 @@ impl DirectoryHandle {
     #[must_use]
     pub fn id(&self) -> DirectoryId {
         self.id
+    }
+
+    #[must_use]
+    pub fn has_log(&self, partition: &TopicPartition) -> bool {
+        self.disk().exists(&self.path().join(partition.to_string()))
     }
 
     pub fn usage(&self) -> Result<DiskUsage, LogError> {

@@ -37,6 +37,7 @@ fn report(quorum: Result<Quorum, ClientError>) -> BrokerReport {
         problems: Ok(Some(Vec::new())),
         listener_problems: Ok(Vec::new()),
         unaccepted_rollback: None,
+        unknown_logs: Vec::new(),
         directories: Ok(Vec::new()),
         fenced: Vec::new(),
         quorum,

@@ -26,8 +26,9 @@ impl Lifecycle {
                  controllers have the history {found}: their metadata was created anew, or \
                  restored from before release 0.4.0. No log was changed. If only one controller \
                  is new, stop it and run `highwater storage rejoin -c FILE` there. Otherwise \
-                 restore the controllers' data, or run `highwater cluster declare-restore FILE` \
-                 with this broker's properties file to continue with their topics, users and ACLs"
+                 restore the controllers' data, or run `highwater cluster declare-restore \
+                 --new-metadata FILE` with this broker's properties file to continue with their \
+                 topics, users and ACLs"
             )),
             _ => Ok(()),
         }

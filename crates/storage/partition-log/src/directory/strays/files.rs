@@ -86,11 +86,20 @@ impl Stray {
 
     /// Returns `None` if `path` does not exist or is not named like a stray directory.
     pub fn open(disk: &dyn Disk, path: &Path) -> Result<Option<Self>, LogError> {
+        Self::open_as(disk, path, DirectoryKind::Stray)
+    }
+
+    /// Like [`Self::open`], for a directory of the given kind.
+    pub fn open_as(
+        disk: &dyn Disk,
+        path: &Path,
+        kind: DirectoryKind,
+    ) -> Result<Option<Self>, LogError> {
         match path
             .file_name()
             .and_then(|it| parse_directory_name(it.to_str()?))
         {
-            Some((name, DirectoryKind::Stray)) if disk.exists(path) => {
+            Some((name, found)) if found == kind && disk.exists(path) => {
                 Self::load(disk, path.to_owned(), &name).map(Some)
             }
             _ => Ok(None),
