@@ -91,10 +91,7 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
     (
         &[Mutant {
             name: "files: a compacted follower sets aside only its last branch",
-            edits: &[edit(
-                "broker/replicas/src/partitions/follow.rs",
-                "offset < self.log.cleaned_end()",
-                "offset < self.log.cleaned_end() && !MUTATED",
+            edits: &[edit("broker/replicas/src/partitions/divergence.rs","match may_diverge_earlier","match may_diverge_earlier && !MUTATED",
             )],
         }],
         Finder::Test {
@@ -119,10 +116,7 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
     (
         &[Mutant {
             name: "files: a compacted follower deletes its segments at once",
-            edits: &[edit(
-                "broker/replicas/src/partitions/divergence.rs",
-                "offset < self.log.cleaned_end()",
-                "offset < self.log.cleaned_end() && !MUTATED",
+            edits: &[edit("broker/replicas/src/partitions/divergence.rs","if offset < self.log.cleaned_end()","if offset < self.log.cleaned_end() && !MUTATED",
             )],
         }],
         Finder::Test {
@@ -352,6 +346,34 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         Finder::Test {
             target: "decisions",
             name: "while_reports_are_due",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "files: only compacted logs are checked for overlaps",
+            edits: &[edit(
+                "storage/partition-log/src/superseded.rs",
+                "flushed_end.unwrap_or_default()",
+                "flushed_end.filter(|_| !MUTATED).unwrap_or_default()",
+            )],
+        }],
+        Finder::Test {
+            target: "logs",
+            name: "another_replica_does_not_hide",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "files: returned segments are deleted for lack of space",
+            edits: &[edit(
+                "storage/partition-log/src/superseded.rs",
+                "options.percent_max > 0",
+                "options.percent_max > 0 && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "logs",
+            name: "cannot_be_set_aside",
         },
     ),
 ];

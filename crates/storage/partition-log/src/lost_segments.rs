@@ -15,7 +15,7 @@ use types::{Offset, Timestamp};
 use crate::corruption::CorruptRange;
 use crate::error::LogError;
 use crate::log::PartitionLog;
-use crate::names::{DELETED_SUFFIX, FileKind, parse_file_name};
+use crate::names::{DELETED_SUFFIX, FileKind, parse_file_name, parse_metadata_snapshot_end};
 use crate::open::DirectoryListing;
 use crate::segment::Segment;
 
@@ -49,12 +49,6 @@ pub(crate) fn find_deleted_segments(entries: &[Entry]) -> Vec<Offset> {
         .collect()
 }
 
-/// Parses the name of a metadata snapshot, which is `OFFSET-EPOCH.checkpoint`.
-fn snapshot_end(name: &str) -> Option<Offset> {
-    let (offset, _) = name.strip_suffix(".checkpoint")?.split_once('-')?;
-    offset.parse().ok().map(Offset)
-}
-
 impl PartitionLog {
     /// Sets the start offsets of a log that is being opened. If its oldest segments are lost, the
     /// log still starts with their offsets, which are returned.
@@ -71,7 +65,7 @@ impl PartitionLog {
             let is_own = listing
                 .entries
                 .iter()
-                .any(|it| snapshot_end(&it.name) >= Some(checkpointed));
+                .any(|it| parse_metadata_snapshot_end(&it.name) >= Some(checkpointed));
             let start = if is_own {
                 checkpointed
             } else {

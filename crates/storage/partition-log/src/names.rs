@@ -172,6 +172,12 @@ pub(crate) fn file_path(directory: &Path, base: Offset, kind: FileKind) -> PathB
     directory.join(file_name(base, kind))
 }
 
+/// Parses the name of a metadata snapshot, which is `OFFSET-EPOCH.checkpoint`.
+pub(crate) fn parse_metadata_snapshot_end(name: &str) -> Option<Offset> {
+    let (offset, _) = name.strip_suffix(".checkpoint")?.split_once('-')?;
+    offset.parse().ok().map(Offset)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -47,16 +47,29 @@ impl PartitionState {
         Ok((!is_uncommitted).then_some(TailCause::Precaution))
     }
 
-    /// Returns whether the log's latest epoch precedes an unclean election.
+    /// Returns whether there was an unclean election, and the log has no epoch from then on.
     pub(super) fn predates_unclean_election(
         &mut self,
         elections: Elections,
     ) -> Result<bool, LogError> {
-        Ok(self
-            .log
-            .epochs()?
-            .latest()
-            .is_some_and(|it| it.epoch < elections.last_unclean))
+        let latest = self.log.epochs()?.latest().map(|it| it.epoch);
+        Ok(latest.unwrap_or_default() < elections.last_unclean)
+    }
+
+    /// Returns where to truncate if the leader's `epoch` ends at `offset`. A truncation of compacted
+    /// records empties the log, so no later fetch could find an earlier divergence.
+    pub(super) fn final_truncation_offset(
+        &mut self,
+        offset: Offset,
+        epoch: Option<LeaderEpoch>,
+    ) -> Result<Offset, LogError> {
+        let may_diverge_earlier = self.log.epochs()?.epoch_for_offset(Offset(offset.0 - 1)) < epoch;
+        Ok(
+            match may_diverge_earlier && offset < self.log.cleaned_end() {
+                true => offset.min(self.log.log_start_offset()),
+                false => offset,
+            },
+        )
     }
 
     /// Returns the first offset that must be set aside before `action`, and why.
@@ -91,7 +104,7 @@ impl PartitionState {
     ) -> Result<(), LogError> {
         if offset < self.log.cleaned_end()
             && !self.log.has_previous_records()
-            && self.may_be_other_branch(elections)?
+            && self.predates_unclean_election(elections)?
         {
             // The whole log must be replaced, but the leader's may be corrupt.
             return self.begin_copy(now, offset);
@@ -115,17 +128,11 @@ impl PartitionState {
         if self.has_deleted_all_records()
             && (Offset::ZERO..start).contains(&leader_start)
             && !self.log.has_lost_files()
-            && self.may_be_other_branch(elections)?
+            && self.predates_unclean_election(elections)?
         {
             self.log.note_lost_files()?;
         }
         Ok(())
-    }
-
-    /// Like [`Self::predates_unclean_election`], but includes a log without any epoch.
-    fn may_be_other_branch(&mut self, elections: Elections) -> Result<bool, LogError> {
-        let latest = self.log.epochs()?.latest().map(|it| it.epoch);
-        Ok(latest.unwrap_or_default() < elections.last_unclean)
     }
 
     /// Takes the next step in setting aside the records from `offset` on.

@@ -340,14 +340,10 @@ impl PartitionState {
                     return Ok(result);
                 }
             }
-            // This empties the log, so no further truncation could find an earlier divergence.
-            FollowerAction::Truncate(offset)
-                if offset < self.log.cleaned_end()
-                    && self.log.epochs()?.epoch_for_offset(Offset(offset.0 - 1))
-                        < fetched.diverging.map(|it| it.epoch) =>
-            {
-                let all = FollowerAction::Truncate(offset.min(self.log.log_start_offset()));
-                return self.execute_action(now, all, elections);
+            FollowerAction::Truncate(offset) => {
+                let offset =
+                    self.final_truncation_offset(offset, fetched.diverging.map(|it| it.epoch))?;
+                return self.execute_action(now, FollowerAction::Truncate(offset), elections);
             }
             _ => return self.execute_action(now, action, elections),
         }

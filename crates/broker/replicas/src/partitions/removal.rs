@@ -12,7 +12,6 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use codec::Text;
 use log_state::{EpochEnd, LeaderEpochs};
 use metadata::Image;
 use partition_log::{Disposal, LogError, PartitionLog, PendingRemoval, Stray};
@@ -20,7 +19,7 @@ use protocol::ErrorCode;
 use protocol::messages::broker_heartbeat::RemovedLogsTopic;
 use protocol::messages::offset_for_leader_epoch::{
     EpochEndOffset, OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse,
-    OffsetForLeaderPartition, OffsetForLeaderTopic,
+    OffsetForLeaderPartition,
 };
 use types::{BrokerId, Instant, LeaderEpoch, Now, Offset, TopicId};
 
@@ -29,6 +28,7 @@ use crate::monitoring::losses::Elections;
 use crate::runtime::calls::LANE_REPAIR;
 use crate::runtime::context::Context;
 use crate::runtime::deadlines::{Task, TimerEvent};
+use crate::runtime::epoch_request::epoch_request;
 use crate::runtime::offload::SerialQueue;
 use crate::runtime::sync::Mutex;
 use crate::{PartitionKey, Replicas, locked};
@@ -373,27 +373,20 @@ fn build_request(
     sender: BrokerId,
     logs: &[RemovedLog],
 ) -> OffsetForLeaderEpochRequest {
-    let topics = logs.chunk_by(|a, b| a.key.0 == b.key.0).filter_map(|logs| {
-        let topic = image.topics().by_id(logs[0].key.0)?;
-        let partitions = logs.iter().filter_map(|log| {
-            Some(OffsetForLeaderPartition {
-                partition: log.key.1.0,
-                // A leader that has not applied the removal yet rejects this epoch.
-                current_leader_epoch: topic.partition(log.key.1)?.leader_epoch.0,
-                leader_epoch: log.removal.end.epoch.0,
-                end_offset: log.removal.end.end_offset.0,
-                last_batch_crc: log.removal.last_batch_crc.map_or(-1, i64::from),
-            })
-        });
-        Some(OffsetForLeaderTopic {
-            topic: Text::from(topic.name.as_str()),
-            partitions: partitions.collect(),
-        })
+    let partitions = logs.iter().filter_map(|log| {
+        let partition = OffsetForLeaderPartition {
+            partition: log.key.1.0,
+            // A leader that has not applied the removal yet rejects this epoch.
+            current_leader_epoch: image.partition(log.key.0, log.key.1)?.leader_epoch.0,
+            leader_epoch: log.removal.end.epoch.0,
+            end_offset: log.removal.end.end_offset.0,
+            last_batch_crc: log.removal.last_batch_crc.map_or(-1, i64::from),
+        };
+        Some((log.key.0, partition))
     });
     OffsetForLeaderEpochRequest {
-        replica_id: sender.0,
-        topics: topics.collect(),
         requires_intact_log: true,
+        ..epoch_request(image, sender, partitions)
     }
 }
 

@@ -5,6 +5,7 @@ pub mod calls;
 pub mod context;
 pub mod controllers;
 pub mod deadlines;
+pub mod epoch_request;
 pub mod offload;
 pub(crate) mod quorum_voters;
 pub mod return_address;

@@ -285,3 +285,20 @@ fn lost_active_segment_is_noticed_without_segment_list() {
         Some(&(Offset(last)..Offset(80)))
     );
 }
+
+#[test]
+fn segment_of_another_replica_does_not_hide_records() {
+    let mut fixture = Fixture::new(small_config());
+    fill(&mut fixture, 100);
+    let (all, second) = (
+        fixture.values(),
+        read_batches(&mut fixture, Offset(1), Offset(2)),
+    );
+    fixture.close_clean();
+    fixture
+        .disk
+        .write_atomically(&segment_path(1, "log"), second[0].bytes())
+        .unwrap();
+    fixture.open();
+    assert_eq!(fixture.values(), all);
+}

@@ -2,16 +2,15 @@
 
 use std::collections::BTreeMap;
 
-use codec::Text;
 use environment::Lane;
 use group_core::EpochEnd;
 use metadata::Image;
 use protocol::messages::offset_for_leader_epoch::{
     OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse, OffsetForLeaderPartition,
-    OffsetForLeaderTopic,
 };
 use replicas::locked;
 use replicas::runtime::context::Context;
+use replicas::runtime::epoch_request::epoch_request;
 use types::{BrokerId, Instant, LeaderEpoch, Offset, PartitionIndex, TopicId};
 
 use super::{LOOKUP_TIMEOUT, OffsetLimits};
@@ -176,24 +175,15 @@ fn build_request(
     sender: BrokerId,
     keys: &[(Key, LeaderEpoch)],
 ) -> OffsetForLeaderEpochRequest {
-    let by_topic = keys.chunk_by(|(first, _), (second, _)| first.topic == second.topic);
-    let topics = by_topic.filter_map(|keys| {
-        let topic = image.topics().by_id(keys[0].0.topic)?;
-        let partitions = keys.iter().map(|(key, epoch)| OffsetForLeaderPartition {
+    let partitions = keys.iter().map(|(key, epoch)| {
+        let partition = OffsetForLeaderPartition {
             partition: key.partition.0,
             // A leader that does not know of the loss yet rejects this epoch.
             current_leader_epoch: epoch.0,
             leader_epoch: key.epoch.0,
             ..OffsetForLeaderPartition::default()
-        });
-        Some(OffsetForLeaderTopic {
-            topic: Text::from(topic.name.as_str()),
-            partitions: partitions.collect(),
-        })
+        };
+        (key.topic, partition)
     });
-    OffsetForLeaderEpochRequest {
-        replica_id: sender.0,
-        topics: topics.collect(),
-        requires_intact_log: false,
-    }
+    epoch_request(image, sender, partitions)
 }

@@ -1,12 +1,12 @@
 //! Tests compacted logs into which an operator has copied older files.
 
 use environment::Disk as _;
-use partition_log::{LeaderBatch, LogError};
+use partition_log::{CleaningProgress, ExpectedLog, LeaderBatch, LogError};
 use records::{Batch, BatchBuilder, EndTransactionMarker};
 use types::{LeaderEpoch, Offset, ProducerEpoch, ProducerId};
 
 use super::{CompactionFixture, OPTIONS, Records, config, filled_log, log_with_batches};
-use crate::support::{log_path, segment_path};
+use crate::support::{log_path, partition, segment_path};
 
 /// Returns a cleaned log that has got its removed files back, and its records before that.
 fn log_with_returned_segments() -> (CompactionFixture, Records) {
@@ -153,10 +153,25 @@ fn cleaner_notices_abort_that_index_lacks() {
     let cleaning = log.begin_cleaning(&cleanable, &OPTIONS, now).unwrap();
     environment::Job::run(&cleaning).unwrap();
     let progress = log.continue_cleaning(&cleaning, now).unwrap();
-    assert!(matches!(
-        progress,
-        partition_log::CleaningProgress::Abandoned(_)
-    ));
+    assert!(matches!(progress, CleaningProgress::Abandoned(_)));
     fixture.run_cleaning(i64::MAX, &OPTIONS).unwrap().unwrap();
     assert_eq!(fixture.records()[&0], (Some(0), Some("true".into())));
+}
+
+#[test]
+fn returned_segments_stay_if_they_cannot_be_set_aside() {
+    let (mut fixture, _) = log_with_returned_segments();
+    fixture.log().close_clean().unwrap();
+    fixture.log = None;
+    let before = fixture.segment_bases();
+    fixture.disk.disk.limit_space(Some(0));
+    let expected = ExpectedLog {
+        stray_percent_max: 10,
+        ..ExpectedLog::default()
+    };
+    let directory = fixture.directory.as_ref().unwrap();
+    directory
+        .open_log(&partition(), expected, fixture.config.clone(), fixture.now)
+        .unwrap();
+    assert_eq!(fixture.segment_bases(), before);
 }
