@@ -97,6 +97,11 @@ pub(super) const CONSISTENCY: &[Mutant] = &[
                 "if !is_lost {",
                 "if MUTATED || !is_lost {",
             ),
+            edit(
+                "storage/partition-log/src/segment_list.rs",
+                "segment.transaction_index_bytes = UNTRUSTED_INDEX_BYTES;",
+                "if !MUTATED { segment.transaction_index_bytes = UNTRUSTED_INDEX_BYTES; }",
+            ),
             TRUST_TRANSACTION_INDEX,
         ],
     },

@@ -331,8 +331,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "a shortened segment is trusted",
             edits: &[edit(
                 "storage/partition-log/src/segment_list.rs",
-                "segment.size < size",
-                "segment.size < size && !MUTATED",
+                "if !is_unchanged",
+                "if !is_unchanged && !MUTATED",
             )],
         }],
         Finder::Test {
@@ -345,8 +345,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "an outdated segment list is trusted",
             edits: &[edit(
                 "storage/partition-log/src/segment_list.rs",
-                "listed.peek().is_none()",
-                "listed.peek().is_none() && !MUTATED",
+                "comparison.suspect.insert(base);",
+                "if !MUTATED { comparison.suspect.insert(base); }",
             )],
         }],
         Finder::Test {
@@ -471,8 +471,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "records with a lost leader epoch are never repaired",
             edits: &[edit(
                 "broker/replicas/src/disks/repair.rs",
-                "|| is_lost",
-                "|| is_lost && !MUTATED",
+                "hosted.log.is_missing(fetch.fetch_offset)",
+                "hosted.log.is_missing(fetch.fetch_offset) && (is_prefix || !MUTATED)",
             )],
         }],
         Finder::Test {

@@ -91,7 +91,10 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
     (
         &[Mutant {
             name: "files: a compacted follower sets aside only its last branch",
-            edits: &[edit("broker/replicas/src/partitions/divergence.rs","match may_diverge_earlier","match may_diverge_earlier && !MUTATED",
+            edits: &[edit(
+                "broker/replicas/src/partitions/divergence.rs",
+                "match may_diverge_earlier",
+                "match may_diverge_earlier && !MUTATED",
             )],
         }],
         Finder::Test {
@@ -116,7 +119,10 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
     (
         &[Mutant {
             name: "files: a compacted follower deletes its segments at once",
-            edits: &[edit("broker/replicas/src/partitions/divergence.rs","if offset < self.log.cleaned_end()","if offset < self.log.cleaned_end() && !MUTATED",
+            edits: &[edit(
+                "broker/replicas/src/partitions/divergence.rs",
+                "if offset < self.log.cleaned_end()",
+                "if offset < self.log.cleaned_end() && !MUTATED",
             )],
         }],
         Finder::Test {
@@ -374,6 +380,104 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         Finder::Test {
             target: "logs",
             name: "cannot_be_set_aside",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "files: a copy takes the ISR below its minimum",
+            edits: &[edit(
+                "broker/replicas/src/disks/repair/leader_check.rs",
+                "self.is_needed_for_writes(&hosted)",
+                "self.is_needed_for_writes(&hosted) && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "if_writes_need_it",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "files: a larger segment goes unnoticed",
+            edits: &[edit(
+                "storage/partition-log/src/segment_list.rs",
+                "segment.size == size",
+                "segment.size == size || MUTATED && segment.size > size",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "larger_segment_from_backup",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "files: an abort after the cleaned range goes unnoticed",
+            edits: &[edit(
+                "storage/partition-log/src/compaction/swap.rs",
+                "transactions.awaits_commit_marker()",
+                "transactions.awaits_commit_marker() && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "logs",
+            name: "abort_in_active_segment",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "files: the first append reads the whole segment",
+            edits: &[edit(
+                "storage/partition-log/src/time_lookup.rs",
+                "self.floor_position(index, Offset::MAX)?",
+                "if MUTATED { 0 } else { self.floor_position(index, Offset::MAX)? }",
+            )],
+        }],
+        Finder::Test {
+            target: "logs",
+            name: "does_not_read_whole_active",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "files: recovery resumes inside the next segment",
+            edits: &[edit(
+                "storage/partition-log/src/recovery.rs",
+                ".0 > next.base",
+                ".0 > next.base && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "logs",
+            name: "longer_segment_of_another",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "files: a missing first segment skips the check of the leader",
+            edits: &[edit(
+                "broker/replicas/src/disks/repair.rs",
+                "may_copy && hosted.log.may_have_gaps()",
+                "may_copy && hosted.log.may_have_gaps() && !(MUTATED && is_prefix)",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "leader_is_corrupt_too",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "files: a restart forgets that a tiered log has lost files",
+            edits: &[edit(
+                "broker/replicas/src/fetcher/recopy.rs",
+                "state.log.ignore_lost_files();",
+                "if !MUTATED { state.log.ignore_lost_files(); }",
+            )],
+        }],
+        Finder::Test {
+            target: "effects",
+            name: "older_directory_continues",
         },
     ),
 ];

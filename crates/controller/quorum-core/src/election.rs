@@ -22,7 +22,7 @@ use crate::{
 const BACKOFF_DOUBLINGS_MAX: u32 = 10;
 /// How long a member leaves the leadership to a voter that has committed more than it has.
 const NEWER_LOG_TIMEOUT: Duration = Duration::from_secs(10);
-/// How long after its start a member awaits every voter's response to a pre-vote.
+/// How long after its first pre-vote a member awaits every voter's response.
 const SLOW_VOTER_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// One round of pre-votes or votes.
@@ -97,6 +97,7 @@ impl Quorum {
             }
             return;
         }
+        self.slow_voter_deadline = self.slow_voter_deadline.min(now + SLOW_VOTER_TIMEOUT);
         let follower = self.follower().cloned();
         let mut election = self.new_round(now);
         election.follower = follower;
@@ -273,7 +274,7 @@ impl Quorum {
         let finished = election.granted.len() + election.rejected.len() + election.retry_at.len();
         finished < self.voters.len()
             && self.high_watermark.is_none()
-            && now < self.started_at + SLOW_VOTER_TIMEOUT
+            && now < self.slow_voter_deadline
     }
 
     /// Returns a random backoff after a lost election. Its range doubles with each consecutive

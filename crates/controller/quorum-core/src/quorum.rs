@@ -121,7 +121,8 @@ pub struct Quorum {
     pub(crate) election_not_before: Instant,
     /// The highest commit that another voter has reported, and the end of the wait for that voter.
     pub(crate) reported_commit: (LogPosition, Instant),
-    pub(crate) started_at: Instant,
+    /// The end of the wait for slow voters, or `NEVER` before the first pre-vote.
+    pub(crate) slow_voter_deadline: Instant,
     next_tag: u64,
     pub(crate) in_flight: BTreeMap<RequestTag, (BrokerId, RequestKind)>,
     pub(crate) discovery: Discovery,
@@ -157,7 +158,7 @@ impl Quorum {
             backoff: Backoff::default(),
             election_not_before: now,
             reported_commit: (LogPosition::default(), now),
-            started_at: now,
+            slow_voter_deadline: Instant::NEVER,
             next_tag: 0,
             in_flight: BTreeMap::new(),
             discovery: Discovery {

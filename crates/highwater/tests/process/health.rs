@@ -328,9 +328,10 @@ fn log_of_unknown_topic_is_reported_until_it_is_removed() {
     let (data, other) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
     single_node(data.path()).stop(Signal::TERM);
     write_three_segments(other.path());
-    let log = data.path().join("orders-0");
+    let log = data.path().join("orders-1");
     fs::rename(other.path().join("orders-0"), &log).unwrap();
     let node = single_node(data.path());
+    assert_eq!(run(&node, "topic create orders --partitions 1", "").0, 0);
     let (code, text) = run_until_output_contains(&node, "cluster health", "is healthy");
     assert!(code == 0 && text.contains(log.to_str().unwrap()), "{text}");
     let strays = |command| {

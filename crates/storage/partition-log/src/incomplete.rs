@@ -90,6 +90,19 @@ impl PartitionLog {
         Ok(())
     }
 
+    /// Like [`Self::clear_lost_files`], but only until the next start.
+    pub fn ignore_lost_files(&mut self) {
+        self.has_lost_files = false;
+    }
+
+    /// Makes [`Self::ignore_lost_files`] permanent.
+    pub fn clear_ignored_lost_files(&mut self) -> Result<(), LogError> {
+        match self.has_lost_files {
+            true => Ok(()),
+            false => self.files.remove(LOST_FILES_MARKER),
+        }
+    }
+
     /// Returns whether retention, `DeleteRecords` or the leader has ever advanced the start offset
     /// of this compacted log. If so, a start offset above zero does not indicate data loss.
     #[must_use]

@@ -104,6 +104,7 @@ impl PartitionLog {
         if has_missing_suffix {
             log.truncate_missing_suffix(end, now)?;
         }
+        recovery.has_older_compacted_segment = log.mark_grown_segments_dirty(&listing.listed)?;
         log.reconcile_cleaned_end()?;
         recovery.corrupt_ranges = log.corrupt_ranges();
         Ok((log, recovery))
@@ -499,7 +500,7 @@ impl PartitionLog {
                 )));
             }
         }
-        self.max_timestamp_in(self.segments.len().saturating_sub(1))?;
+        self.load_active_max_timestamp()?;
         if let Some(segment) = self.segments.last_mut() {
             segment
                 .time_index

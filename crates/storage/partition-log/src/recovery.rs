@@ -341,7 +341,15 @@ impl PartitionLog {
         state: &mut RecoveryState,
     ) -> Result<Option<ScanEnd>, LogError> {
         let (base, from) = (self.segment_base(index), self.log_end);
-        match self.choose_action(index, scan, has_all_writes, state.gap.as_ref())? {
+        let mut action = self.choose_action(index, scan, has_all_writes, state.gap.as_ref())?;
+        // A segment from another replica may extend into the next one.
+        if let (RecoveryAction::SkipTo(position), Some(next)) =
+            (&action, self.segments.get(index + 1))
+            && resume_scan_at(scan, *position, base, from)?.0 > next.base
+        {
+            action = RecoveryAction::SkipRest(next.base.max(from));
+        }
+        match action {
             RecoveryAction::SkipTo(position) => {
                 let (next, epoch) = resume_scan_at(scan, position, base, from)?;
                 self.corrupt_ranges.push(CorruptRange {

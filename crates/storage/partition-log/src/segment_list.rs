@@ -1,5 +1,5 @@
 //! The list of a log's segments, which reveals one that was removed with all of its indexes, or
-//! replaced by an older and shorter version. The same goes for its transaction index.
+//! replaced by another version. The same goes for its transaction index.
 //!
 //! The list is only evidence, so it may be lost or outdated. But it must not outlive a deletion
 //! that leaves no other trace: by compaction or truncation, or of a segment that has a remote copy.
@@ -45,9 +45,12 @@ fn checksum(text: &str) -> String {
 pub(crate) struct ListComparison {
     /// Base offsets of the listed segments that neither exist nor were deleted.
     pub(crate) missing: BTreeSet<Offset>,
-    /// Base offsets of the sealed segments that are shorter than listed, are listed as active, or
-    /// precede all listed ones.
+    /// Base offsets of the sealed segments that have another size than listed, are listed as
+    /// active, or precede all listed ones. Includes the unlisted ones that follow a changed
+    /// segment.
     pub(crate) suspect: BTreeSet<Offset>,
+    /// Base offset of the first segment that is larger than listed.
+    pub(crate) first_grown: Option<Offset>,
     /// Base offsets of the sealed segments that have the listed size, and whose successor is
     /// listed. A crash does not remove a file and keep a later one.
     pub(crate) confirmed: BTreeSet<Offset>,
@@ -133,12 +136,18 @@ impl PartitionLog {
             let is_unchanged = segment.size == size;
             if is_unchanged && sizes.contains_key(&next.base) {
                 comparison.confirmed.insert(base);
-            } else if segment.size < size || listed.peek().is_none() {
+            } else if let Some(&(end, _)) = listed.peek() {
+                if segment.size > size {
+                    comparison.first_grown.get_or_insert(base);
+                }
+                if !is_unchanged {
+                    let bases = self.segments[index..].iter().map(|it| it.base);
+                    comparison.suspect.extend(bases.take_while(|it| *it < end));
+                } else if next.base < end {
+                    comparison.interrupted.insert(base, end);
+                }
+            } else {
                 comparison.suspect.insert(base);
-            } else if let Some(&(end, _)) = listed.peek().filter(|it| next.base < it.0)
-                && is_unchanged
-            {
-                comparison.interrupted.insert(base, end);
             }
         }
         Ok(comparison)

@@ -72,12 +72,41 @@ impl PartitionLog {
         let Some(location) = self.locate_indexed_batch(index, latest)? else {
             return Ok(false);
         };
+        self.is_max_timestamp_from(index, location.position, latest)
+    }
+
+    /// Loads the largest timestamp of the active segment. An append is waiting, so only the last
+    /// batches are compared with it.
+    pub(crate) fn load_active_max_timestamp(&mut self) -> Result<(), LogError> {
+        let index = self.segments.len().saturating_sub(1);
+        if self
+            .segments
+            .last()
+            .is_none_or(|it| it.max_timestamp.is_some())
+        {
+            return Ok(());
+        }
+        let position = self.floor_position(index, Offset::MAX)?;
+        let largest = self.segments[index].load_max_timestamp(&self.files)?;
+        if !self.is_max_timestamp_from(index, position, largest)? {
+            self.invalidate_index(index);
+        }
+        self.ensure_index(index)
+    }
+
+    /// Returns whether no batch of a segment from `position` on has a larger timestamp.
+    fn is_max_timestamp_from(
+        &self,
+        index: usize,
+        mut position: u64,
+        latest: MaxTimestamp,
+    ) -> Result<bool, LogError> {
         let Some(segment) = self.segments.get(index) else {
             return Ok(true);
         };
         let (base, size) = (segment.base, segment.size);
         let mut scan = HeaderScan::new(self.files.open(base, FileKind::Log)?, size);
-        let (mut position, mut expected) = (location.position, base);
+        let mut expected = base;
         while position < size {
             if let Some(range) = self.next_corrupt_range(base, position)
                 && range.bytes.contains(&position)

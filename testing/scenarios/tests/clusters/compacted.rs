@@ -5,7 +5,7 @@ use std::path::Path;
 
 use environment::Disk;
 use environment_sim::Crash;
-use scenarios::{ACL_TOPIC, Fixture, Store, TIMEOUT, allow_other_user};
+use scenarios::{ACL_TOPIC, Fixture, Store, TIMEOUT, TOPIC_RESOURCE, allow_other_user};
 use types::{BrokerId, Offset};
 
 use crate::one_partition::{
@@ -127,18 +127,23 @@ fn only_follower_is_rebuilt_if_leader_is_intact() {
 
 #[test]
 fn corrupt_follower_keeps_its_log_if_leader_is_corrupt_too() {
-    let mut fixture = start_with_unrepairable_follower(&[1, 3]);
-    // Only the checksum covers this byte of the first batch.
-    let path = partition_dir().join(format!("{:020}.log", 0));
-    let file = fixture
-        .disk(0)
-        .open(&path, environment::OpenMode::ReadWrite)
-        .unwrap();
-    file.write_all_at(&[&[0x7f]], 66).unwrap();
-    fixture.start_node(FOLLOWER);
-    let (disk, simulation) = (fixture.disk(FOLLOWER), &mut fixture.cluster.simulation);
-    assert!(!simulation.run_until(TIMEOUT, |_| disk.exists(&incomplete_copy_marker())));
-    assert!(disk.exists(&partition_dir().join("damaged-ranges")));
+    for lacks_first_segment in [false, true] {
+        let mut fixture = start_with_unrepairable_follower(&[1, 3]);
+        let first = partition_dir().join(format!("{:020}.log", 0));
+        if lacks_first_segment {
+            fixture.disk(FOLLOWER).remove_file(&first).unwrap();
+        }
+        // Only the checksum covers this byte of the first batch.
+        let file = fixture
+            .disk(0)
+            .open(&first, environment::OpenMode::ReadWrite)
+            .unwrap();
+        file.write_all_at(&[&[0x7f]], 66).unwrap();
+        fixture.start_node(FOLLOWER);
+        let (disk, simulation) = (fixture.disk(FOLLOWER), &mut fixture.cluster.simulation);
+        assert!(!simulation.run_until(TIMEOUT, |_| disk.exists(&incomplete_copy_marker())));
+        assert!(disk.exists(&partition_dir().join("damaged-ranges")));
+    }
 }
 
 #[test]
@@ -345,4 +350,28 @@ fn restored_follower_is_rebuilt_although_only_two_replicas_exist() {
     start_and_settle(&mut fixture, FOLLOWER);
     start_and_settle(&mut fixture, 0);
     assert_replicas_serve(&fixture, &["busy"]);
+}
+
+#[test]
+fn corrupt_follower_keeps_its_log_if_writes_need_it() {
+    let mut fixture = start_with_unrepairable_follower(&[1, 3]);
+    fixture.alter_config((TOPIC_RESOURCE, TOPIC), "min.insync.replicas", "2");
+    fixture.start_node(FOLLOWER);
+    let (disk, simulation) = (fixture.disk(FOLLOWER), &mut fixture.cluster.simulation);
+    assert!(!simulation.run_until(TIMEOUT, |_| disk.exists(&incomplete_copy_marker())));
+}
+
+#[test]
+fn follower_with_larger_segment_from_backup_is_rebuilt() {
+    let mut fixture = start_partition(&[1, 2, 3], &[("delete.retention.ms", "500")]);
+    put(&mut fixture, "gone", Some(&"x".repeat(2000)));
+    let path = partition_dir().join(format!("{:020}.log", 0));
+    let backup = fixture.disk(FOLLOWER).read(&path).unwrap();
+    put(&mut fixture, "kept", Some("1"));
+    put(&mut fixture, "gone", None);
+    write_filler_records(&mut fixture);
+    fixture.stop_node(FOLLOWER);
+    write_file(&fixture, FOLLOWER, &path, &backup);
+    start_and_settle(&mut fixture, FOLLOWER);
+    assert_replicas_serve(&fixture, &["busy", "kept"]);
 }

@@ -329,15 +329,13 @@ impl Replicas {
             // Replicas compact independently, so the leader's batches may never fit.
             let does_not_fit = matches!(repair, Err(LogError::InvalidBatch(_)));
             let is_prefix = fetch.fetch_offset < hosted.log.missing_prefix_end();
-            // Missing records may have taken their leader epochs with them.
-            let is_lost = fetch.allows_full_copy
-                && hosted.log.is_missing(fetch.fetch_offset)
-                && !hosted.log.may_have_gaps();
-            if does_not_fit && (fetch.is_from_leader && is_prefix || is_lost) && !batches.is_empty()
-            {
-                hosted.completeness = Completeness::Differs(CopyReason::MissingRecords);
-            } else if does_not_fit && fetch.allows_full_copy && hosted.log.may_have_gaps() {
+            let may_copy =
+                does_not_fit && (fetch.allows_full_copy || fetch.is_from_leader && is_prefix);
+            if may_copy && hosted.log.may_have_gaps() {
                 needs_full_copy = true;
+            } else if may_copy && hosted.log.is_missing(fetch.fetch_offset) && !batches.is_empty() {
+                // Missing records may have taken their leader epochs with them.
+                hosted.completeness = Completeness::Differs(CopyReason::MissingRecords);
             }
             repair
         });

@@ -118,7 +118,14 @@ impl Replicas {
             || (is_leader && state.is_last_resort_leader)
             || (is_leader && !self.can_block_leadership(image, registration))
         {
-            state.is_rewound = true;
+            if registration.replicas == [id]
+                && state.waits_for_remote_storage()
+                && !state.log.was_removed()
+            {
+                // The marker stays until the log has been compared with the uploaded records.
+                state.is_rewound = true;
+                state.log.ignore_lost_files();
+            }
             return state.log.clear_lost_files().map(|()| false);
         }
         let is_removed = registration.directory(id) == Some(INCOMPLETE_DIRECTORY);

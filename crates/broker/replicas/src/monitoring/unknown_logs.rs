@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use metadata::Image;
 use metadata::internal_topics::CLUSTER_METADATA;
 use partition_log::{DirectoryKind, LogDirectory};
-use types::TopicPartition;
+use types::{BrokerId, TopicPartition};
 
 use crate::runtime::sync::Mutex;
 use crate::{Replicas, locked};
@@ -16,21 +16,32 @@ use crate::{Replicas, locked};
 pub(crate) struct UnknownLogs(Mutex<Vec<(usize, TopicPartition)>>);
 
 impl UnknownLogs {
-    pub(crate) fn add_directory(&self, index: usize, directory: &LogDirectory, image: &Image) {
+    /// Call this after the unassigned logs of known topics have become strays.
+    pub(crate) fn add_directory(
+        &self,
+        index: usize,
+        directory: &LogDirectory,
+        image: &Image,
+        local: BrokerId,
+    ) {
         let logs = directory
             .listed_directories()
             .iter()
             .filter(|it| it.kind == DirectoryKind::Log);
         let unknown = logs
             .map(|it| &it.partition)
-            .filter(|it| is_unknown(it, image));
+            .filter(|it| is_unknown(it, image, local) && directory.has_log(it));
         locked(&self.0).extend(unknown.map(|it| (index, it.clone())));
     }
 }
 
-fn is_unknown(log: &TopicPartition, image: &Image) -> bool {
-    let topic = log.topic.as_str();
-    topic != CLUSTER_METADATA && image.topic(topic).is_none()
+/// Another topic may have the name by now, so only an assignment shows that the log is in use.
+fn is_unknown(log: &TopicPartition, image: &Image, local: BrokerId) -> bool {
+    let partition = image
+        .topic(log.topic.as_str())
+        .and_then(|it| it.partition(log.partition));
+    log.topic.as_str() != CLUSTER_METADATA
+        && partition.is_none_or(|it| !it.replicas.contains(&local))
 }
 
 impl Replicas {
@@ -42,7 +53,7 @@ impl Replicas {
         );
         let mut paths = BTreeMap::new();
         for (index, log) in &logs {
-            if is_unknown(log, &image)
+            if is_unknown(log, &image, self.shared.id)
                 && !paths.contains_key(&log.topic)
                 && let Some(directory) = self.online_directory(*index)
                 && directory.has_log(log)

@@ -38,8 +38,7 @@ impl CopyReason {
     pub(crate) fn reason(self) -> &'static str {
         match self {
             Self::MissedDeletions => {
-                "its last record is older than delete.retention.ms and it may have missed \
-                 tombstones or transaction markers"
+                "it is an older copy that may have missed tombstones or transaction markers"
             }
             Self::MissingRecords => "some of its records are missing",
             Self::Unrepairable => "its corrupt records were compacted differently on the leader",

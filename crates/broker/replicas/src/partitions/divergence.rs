@@ -56,8 +56,8 @@ impl PartitionState {
         Ok(latest.unwrap_or_default() < elections.last_unclean)
     }
 
-    /// Returns where to truncate if the leader's `epoch` ends at `offset`. A truncation of compacted
-    /// records empties the log, so no later fetch could find an earlier divergence.
+    /// Returns where to truncate if the leader's `epoch` ends at `offset`. A truncation of
+    /// compacted records empties the log, so no later fetch could find an earlier divergence.
     pub(super) fn final_truncation_offset(
         &mut self,
         offset: Offset,

@@ -11,6 +11,7 @@ use partition_log::{ExpectedLog, LogError, PartitionLog, Recovery};
 use replica_core::{Replica, ReplicaOffsets};
 use types::{Now, Offset, PartitionIndex, TopicId, TopicName, TopicPartition};
 
+use super::completeness::{Completeness, CopyReason};
 use super::origin::{LogOrigin, Origins, is_declared_restored};
 use super::transactions::log_open_transactions;
 use super::{HostedPartition, PartitionSettings};
@@ -43,6 +44,7 @@ struct OpenedLog {
     log: Box<PartitionLog>,
     high_watermark: Offset,
     origin: LogOrigin,
+    may_have_deleted_keys: bool,
     /// Whether the log is empty, has lost files or is corrupt.
     may_lack_records: bool,
 }
@@ -201,6 +203,7 @@ impl Replicas {
             log,
             high_watermark,
             origin,
+            may_have_deleted_keys,
             may_lack_records,
         } = opened.map_err(|error| HostingError::Log(location.directory, error))?;
         if may_lack_records {
@@ -224,6 +227,9 @@ impl Replicas {
             new.settings.clone(),
         );
         hosted.lock().origin = origin;
+        if may_have_deleted_keys {
+            hosted.lock().completeness = Completeness::Differs(CopyReason::MissedDeletions);
+        }
         self.partitions.insert(hosted);
         Ok(())
     }
@@ -301,6 +307,7 @@ fn open_log(
     producers.on_high_watermark(high_watermark);
     log_open_transactions(name, producers);
     Ok(OpenedLog {
+        may_have_deleted_keys: recovery.has_older_compacted_segment,
         origin: origins.record(directory, new, (&mut log, &recovery))?,
         log: Box::new(log),
         high_watermark,

@@ -60,7 +60,8 @@ impl Replicas {
                 self.directories.note_progress();
             });
             self.postpone_recovery_of_unknown_logs(directory, &image);
-            self.unknown_logs.add_directory(index, directory, &image);
+            self.unknown_logs
+                .add_directory(index, directory, &image, self.shared.id);
         }
         if self.offline_directories.paths().is_empty() {
             self.removed_logs.mark_complete();

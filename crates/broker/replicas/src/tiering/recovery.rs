@@ -51,7 +51,7 @@ impl PartitionState {
         }
     }
 
-    fn waits_for_remote_storage(&self) -> bool {
+    pub(crate) fn waits_for_remote_storage(&self) -> bool {
         self.log.config().tiered && !self.settings.topic.unclean_leader_election_enable
     }
 
@@ -110,6 +110,8 @@ async fn recover(
         hosted.change_unless_stalled(cx.now, &mut cx.effects, |state| {
             if state.term() == Some(term) {
                 state.needs_remote_recovery = false;
+                // A marker that remains only causes another comparison.
+                let _ = state.log.clear_ignored_lost_files();
                 state.end_divergence();
             }
             ((), state.decide_recovered())

@@ -171,7 +171,8 @@ impl Recoveries {
     ) -> Option<BrokerId> {
         let comparison = self
             .compare(cluster, key)
-            .filter(|it| !it.awaits_recall() && !it.awaits_live_replicas(self.updated_at))?;
+            .filter(|it| !it.awaits_recall())
+            .filter(|it| !it.awaits_live_replicas(self.updated_at))?;
         comparison.best_of(|replica| comparison.is_live(replica))
     }
 

@@ -98,9 +98,8 @@ pub(super) struct CleaningState {
 pub(super) enum Phase {
     /// Building the offset map.
     Mapping(SegmentReader, TransactionTracker),
-    /// The offset map is complete, and the first segment group is next. Contains the offsets of
-    /// the abort markers that the transaction indexes lack.
-    Mapped(Vec<Offset>),
+    /// The offset map is complete, and the first segment group is next.
+    Mapped(TransactionTracker),
     /// Writing a new segment.
     Copying(Box<GroupCopy>),
     /// The new segment is ready to replace the old ones.
@@ -225,7 +224,7 @@ impl Cleaning {
                         let environment = &self.files.environment;
                         environment
                             .write_recovery_point(&self.files.partition, self.dirty_range.end)?;
-                        Phase::Mapped(transactions.unindexed_aborts)
+                        Phase::Mapped(transactions)
                     }
                     other => other,
                 };

@@ -8,6 +8,7 @@ use types::Offset;
 
 use crate::error::{LogError, allow_shortage};
 use crate::log::PartitionLog;
+use crate::segment_list::ListComparison;
 
 const PREFIX: &str = "compacted.";
 
@@ -31,6 +32,21 @@ impl PartitionLog {
     pub(crate) fn reconcile_cleaned_end(&mut self) -> Result<(), LogError> {
         allow_shortage(self.lower_cleaned_end(self.log_end))?;
         self.mark_if_cleaned()
+    }
+
+    /// Makes the next cleaning include the compacted segments that are larger than listed. Returns
+    /// whether there are any.
+    pub(crate) fn mark_grown_segments_dirty(
+        &mut self,
+        listed: &ListComparison,
+    ) -> Result<bool, LogError> {
+        let Some(base) = listed
+            .first_grown
+            .filter(|it| Some(*it) < self.marked_cleaned_end)
+        else {
+            return Ok(false);
+        };
+        self.move_cleaned_marker(base).map(|()| true)
     }
 
     /// Creates a missing marker if the log has a checkpoint, without marking any record as clean.

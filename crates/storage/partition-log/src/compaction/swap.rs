@@ -11,7 +11,8 @@ use std::sync::Arc;
 use types::{Now, Offset, Timestamp};
 
 use super::cleaning::{
-    Cleaning, CleaningInputs, CleaningProgress, CleaningState, GroupCopy, INFLATED_BYTES_MAX, Phase,
+    Cleaning, CleaningInputs, CleaningProgress, CleaningState, CleaningStats, GroupCopy,
+    INFLATED_BYTES_MAX, Phase,
 };
 use super::copying::{CleanedSegment, SegmentReader, SourceSegment, is_caused_by_log_change};
 use super::filter::{BatchFilter, LastBatch};
@@ -176,13 +177,8 @@ impl PartitionLog {
         if let Some(corrupt) = self.corrupt_ranges.first() {
             return Err(corrupt.error());
         }
-        if let Phase::Mapped(unindexed_aborts) = &state.phase {
-            let dirty = unindexed_aborts
-                .iter()
-                .filter(|it| **it >= cleaning.dirty_range.start.max(self.log_start));
-            let mut segments = Vec::from_iter(dirty.filter_map(|it| self.segment_index_for(*it)));
-            segments.dedup();
-            self.rebuild_indexes(&segments)?;
+        if let Phase::Mapped(transactions) = &state.phase {
+            self.rebuild_doubtful_indexes(transactions, &state.stats)?;
             if self.truncation_count != cleaning.truncation_count {
                 return Ok(CleaningProgress::Abandoned(REASON_INDEX_REBUILT));
             }
@@ -215,6 +211,22 @@ impl PartitionLog {
         Ok(CleaningProgress::Continue(std::mem::take(
             &mut state.unreported_bytes,
         )))
+    }
+
+    /// Rebuilds the transaction indexes that may lack an abort of the mapped records.
+    fn rebuild_doubtful_indexes(
+        &mut self,
+        transactions: &TransactionTracker,
+        stats: &CleaningStats,
+    ) -> Result<(), LogError> {
+        // Before its first cleaning, the log may have had no segment list.
+        let is_first = self.marked_cleaned_end <= Some(Offset::ZERO);
+        let next = (is_first && transactions.awaits_commit_marker()).then_some(stats.cleaned_end);
+        let markers = transactions.unindexed_aborts.iter().copied().chain(next);
+        let dirty = markers.filter(|it| *it >= stats.from.max(self.log_start));
+        let mut segments = Vec::from_iter(dirty.filter_map(|it| self.segment_index_for(it)));
+        segments.dedup();
+        self.rebuild_indexes(&segments)
     }
 
     fn abort_reason(&self, cleaning: &Cleaning) -> Option<&'static str> {

@@ -95,6 +95,11 @@ impl TransactionTracker {
         }
     }
 
+    /// Returns whether a transaction that counts as committed has not reached its marker.
+    pub(super) fn awaits_commit_marker(&self) -> bool {
+        !self.committed.is_empty()
+    }
+
     /// Returns the aborted transactions that ended since the last call and still have batches.
     pub(super) fn take_retained_aborted(&mut self) -> Vec<AbortedTransaction> {
         std::mem::take(&mut self.retained_aborted)

@@ -355,3 +355,23 @@ fn marker_is_rolled_back_if_its_index_entry_does_not_fit() {
     }
     assert_eq!(aborted_transactions(&mut fixture), [(5, 0, 1), (5, 2, 3)]);
 }
+
+#[test]
+fn first_append_does_not_read_whole_active_segment() {
+    let mut fixture = Fixture::new(partition_log::LogConfig::default());
+    let batch = |timestamp| {
+        let mut builder = BatchBuilder::new(Offset(0));
+        builder.append(Timestamp(timestamp), None, Some(&[0; 70_000]), &[]);
+        builder.build()
+    };
+    (1000..1100)
+        .rev()
+        .for_each(|it| append(&mut fixture, &batch(it)));
+    fixture.restart_clean();
+    fixture
+        .disk
+        .reads_until_failure
+        .store(50, std::sync::atomic::Ordering::Relaxed);
+    append(&mut fixture, &batch(1000));
+    assert_eq!(fixture.log().log_end_offset(), Offset(101));
+}

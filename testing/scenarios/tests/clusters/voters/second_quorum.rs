@@ -353,10 +353,12 @@ fn newest_backup_leads_if_it_starts_with_older_ones() {
         let mut quorums = Quorums::start(seed);
         quorums.restore_backups([1, 0, 2]);
         quorums.fixture.start_nodes();
-        // The newest voter is distant or busy.
-        quorums
-            .fixture
-            .pause(2, std::time::Duration::from_millis(seed % 2 * 300));
+        // The nodes are slow to start, and the newest voter is distant or busy.
+        for (member, ms) in [(0, 3000), (1, 3000), (2, 3300)] {
+            quorums
+                .fixture
+                .pause(member, std::time::Duration::from_millis(seed % 2 * ms));
+        }
         quorums.wait_for_topic(&[0, 1, 2], "newest");
     }
 }

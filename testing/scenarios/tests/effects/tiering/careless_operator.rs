@@ -322,7 +322,14 @@ fn sole_replica_with_older_directory_continues_after_uploaded_records() {
         history.pause_and_write();
         history.backups[1] = history.fixture.disk(1).copy();
         (0..5).for_each(|_| history.pause_and_write());
+        history.fixture.run_for_secs(5);
+        // The comparison with the uploaded records cannot finish before the next restart.
+        set_store_availability(&mut history.fixture, StoreAvailability::Down);
         history.delete_replicas(Mistake::RestorePartition);
+        history.fixture.stop_node(1);
+        set_store_availability(&mut history.fixture, StoreAvailability::Up);
+        history.fixture.start_node(1);
+        history.fixture.run_for_secs(20);
         assert!(history.acknowledged.len() > 3);
         history.check_records();
     }

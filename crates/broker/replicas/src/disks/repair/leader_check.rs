@@ -23,6 +23,12 @@ impl Replicas {
         hosted: Arc<HostedPartition>,
         mut fetch: RepairFetch,
     ) {
+        if self.is_needed_for_writes(&hosted) {
+            tracing::warn!(partition = %hosted.name,
+                "not copying this replica again, because the ISR would fall below \
+                 min.insync.replicas: add a replica with `highwater topic reassign`");
+            return self.schedule_repair_retry(cx, fetch.key);
+        }
         let checked = locked(&self.repairs.state)
             .get_mut(&fetch.key)
             .and_then(|it| it.checked.take());
@@ -34,6 +40,18 @@ impl Replicas {
             .max(hosted.lock().log.local_start_offset());
         let end = hosted.lock().log.log_end_offset();
         self.read_leader(cx, hosted, fetch, end);
+    }
+
+    fn is_needed_for_writes(&self, hosted: &HostedPartition) -> bool {
+        let (image, min_isr) = (
+            self.shared.image.load(),
+            hosted.lock().settings.topic.min_insync_replicas,
+        );
+        image
+            .partition(hosted.topic_id, hosted.name.partition)
+            .is_some_and(|it| {
+                it.in_sync.contains(&self.shared.id) && it.in_sync.len() == min_isr as usize
+            })
     }
 
     fn read_leader(

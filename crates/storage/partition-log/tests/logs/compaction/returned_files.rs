@@ -50,6 +50,7 @@ fn cleaner_rejects_overlapping_segments() {
         .disk
         .write_atomically(&segment_path(0, "log"), &both.concat())
         .unwrap();
+    remove_segment_list(&fixture);
     fixture.restart_clean();
     (0..20).for_each(|key| fixture.append(&[(Some(key), None)]));
     fixture.flush();
@@ -112,7 +113,12 @@ fn log_without_markers_is_cleaned_from_its_start() {
     assert!(fixture.run_cleaning(i64::MAX, &OPTIONS).unwrap().is_some());
 }
 
-fn append_transaction(fixture: &mut CompactionFixture, id: i64, committed: bool) {
+fn append_transaction(
+    fixture: &mut CompactionFixture,
+    id: i64,
+    committed: bool,
+    other_records: u8,
+) {
     let (id, epoch, now) = (ProducerId(id), ProducerEpoch(0), fixture.now);
     let mut builder = BatchBuilder::new(Offset(0))
         .producer(id, epoch, 0)
@@ -124,6 +130,7 @@ fn append_transaction(fixture: &mut CompactionFixture, id: i64, committed: bool)
         &[],
     );
     fixture.append_batch(&builder);
+    (1..=other_records).for_each(|key| fixture.append(&[(Some(key), None)]));
     let marker = EndTransactionMarker {
         committed,
         coordinator_epoch: 0,
@@ -137,15 +144,28 @@ fn append_transaction(fixture: &mut CompactionFixture, id: i64, committed: bool)
 
 #[test]
 fn cleaner_notices_abort_that_index_lacks() {
+    assert_abort_is_noticed(0, 20);
+}
+
+#[test]
+fn cleaner_notices_unindexed_abort_in_active_segment() {
+    assert_abort_is_noticed(20, 0);
+}
+
+fn assert_abort_is_noticed(records_before_marker: u8, records_after_marker: u8) {
     let mut fixture = CompactionFixture::new(config());
-    append_transaction(&mut fixture, 1, true);
-    append_transaction(&mut fixture, 2, false);
-    (1..20).for_each(|key| fixture.append(&[(Some(key), None)]));
+    append_transaction(&mut fixture, 1, true, 0);
+    append_transaction(&mut fixture, 2, false, records_before_marker);
+    (1..=records_after_marker).for_each(|key| fixture.append(&[(Some(key), None)]));
     fixture.restart_clean();
     remove_segment_list(&fixture);
+    let index = fixture
+        .file_names()
+        .into_iter()
+        .find(|it| it.ends_with(".txnindex"));
     fixture
         .disk
-        .remove_file(&segment_path(0, "txnindex"))
+        .remove_file(&log_path().join(index.unwrap()))
         .unwrap();
     fixture.restart_clean();
     let (now, log) = (fixture.now, fixture.log());
@@ -163,15 +183,23 @@ fn returned_segments_stay_if_they_cannot_be_set_aside() {
     let (mut fixture, _) = log_with_returned_segments();
     fixture.log().close_clean().unwrap();
     fixture.log = None;
-    let before = fixture.segment_bases();
-    fixture.disk.disk.limit_space(Some(0));
-    let expected = ExpectedLog {
-        stray_percent_max: 10,
-        ..ExpectedLog::default()
+    let count = |it: &CompactionFixture| {
+        it.file_names()
+            .iter()
+            .filter(|it| it.ends_with(".log"))
+            .count()
     };
-    let directory = fixture.directory.as_ref().unwrap();
-    directory
-        .open_log(&partition(), expected, fixture.config.clone(), fixture.now)
-        .unwrap();
-    assert_eq!(fixture.segment_bases(), before);
+    let before = count(&fixture);
+    for space in [Some(0), None] {
+        fixture.disk.disk.limit_space(space);
+        let expected = ExpectedLog {
+            stray_percent_max: 10,
+            ..ExpectedLog::default()
+        };
+        let directory = fixture.directory.as_ref().unwrap();
+        directory
+            .open_log(&partition(), expected, fixture.config.clone(), fixture.now)
+            .unwrap();
+        assert_eq!(count(&fixture) == before, space.is_some());
+    }
 }
