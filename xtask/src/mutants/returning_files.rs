@@ -359,8 +359,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "files: only compacted logs are checked for overlaps",
             edits: &[edit(
                 "storage/partition-log/src/superseded.rs",
-                "flushed_end.unwrap_or_default()",
-                "flushed_end.filter(|_| !MUTATED).unwrap_or_default()",
+                "listed_end.unwrap_or(",
+                "listed_end.filter(|_| !MUTATED).unwrap_or(",
             )],
         }],
         Finder::Test {

@@ -119,6 +119,16 @@ impl PartitionLog {
             let bases = self.segments.iter().map(|it| it.base);
             comparison.suspect.extend(bases.take_while(|it| it < first));
         }
+        // A machine crash may have undone a truncation, and the removal of the list with it.
+        let trusted_end = match restart.may_have_lost_writes() {
+            true => self
+                .files
+                .environment
+                .log_offsets(self.partition())
+                .recovery_point
+                .unwrap_or_default(),
+            false => Offset::MAX,
+        };
         let mut listed = sizes
             .iter()
             .map(|(base, sizes)| (*base, sizes.log))
@@ -143,7 +153,7 @@ impl PartitionLog {
                 if !is_unchanged {
                     let bases = self.segments[index..].iter().map(|it| it.base);
                     comparison.suspect.extend(bases.take_while(|it| *it < end));
-                } else if next.base < end {
+                } else if next.base < end.min(trusted_end) {
                     comparison.interrupted.insert(base, end);
                 }
             } else {

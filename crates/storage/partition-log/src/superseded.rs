@@ -72,13 +72,7 @@ impl PartitionLog {
         let (base, next) = (self.segment_base(index), self.segment_base(index + 1));
         let listed_end = listed.interrupted.get(&base).copied();
         // Without a list, every segment must be read, so only the compacted ones are checked.
-        let flushed_end = listed_end.and(
-            self.files
-                .environment
-                .log_offsets(self.partition())
-                .recovery_point,
-        );
-        let limit = self.cleaned_end().max(flushed_end.unwrap_or_default());
+        let limit = listed_end.unwrap_or(self.cleaned_end());
         if next >= limit {
             return Ok(None);
         }

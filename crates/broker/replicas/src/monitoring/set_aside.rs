@@ -59,7 +59,9 @@ impl Replicas {
         if let Some(tail) = &stray.tail {
             let (kind, reason) = match tail.cause {
                 TailCause::LostElection => ("set_aside", "were lost in an election"),
-                TailCause::Precaution if !stray.expires => ("set_aside", "follow corrupt bytes"),
+                TailCause::Precaution if !stray.expires => {
+                    ("set_aside", "did not fit into the log")
+                }
                 TailCause::Precaution => ("set_aside_precaution", "may have been committed"),
             };
             return Some(format!(

@@ -203,3 +203,23 @@ fn returned_segments_stay_if_they_cannot_be_set_aside() {
         assert_eq!(count(&fixture) == before, space.is_some());
     }
 }
+
+#[test]
+fn newer_log_that_is_copied_over_older_one_replaces_its_segments() {
+    let (mut newer, mut older) = (log_with_batches(40), log_with_batches(20));
+    for _ in 0..2 {
+        (0..20).for_each(|key| newer.append(&[(Some(key), None)]));
+        newer.flush();
+        newer.run_cleaning(i64::MAX, &OPTIONS).unwrap().unwrap();
+    }
+    older.run_cleaning(i64::MAX, &OPTIONS).unwrap().unwrap();
+    (older.log, older.directory) = (None, None);
+    for path in newer.file_names().iter().map(|it| log_path().join(it)) {
+        older
+            .disk
+            .write_atomically(&path, &newer.disk.disk.content(&path))
+            .unwrap();
+    }
+    older.open();
+    assert_eq!(older.records(), newer.records());
+}
