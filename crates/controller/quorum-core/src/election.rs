@@ -22,7 +22,7 @@ use crate::{
 const BACKOFF_DOUBLINGS_MAX: u32 = 10;
 /// How long a member leaves the leadership to a voter that has committed more than it has.
 const NEWER_LOG_TIMEOUT: Duration = Duration::from_secs(10);
-/// How long after its first pre-vote a member awaits every voter's response.
+/// How long a member with a majority of pre-votes awaits the other voters' responses.
 const SLOW_VOTER_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// One round of pre-votes or votes.
@@ -54,10 +54,8 @@ impl Quorum {
     /// Reports the end of another voter's committed records. A member that lacks them can get a
     /// majority only if several voters were restored from older backups. It then leaves the
     /// leadership to the newer log, because leading would start a second quorum.
-    pub fn on_commit_reported(&mut self, now: Instant, committed: LogPosition) {
-        if committed > self.reported_commit.0 {
-            self.reported_commit = (committed, now + NEWER_LOG_TIMEOUT);
-        }
+    pub fn on_commit_reported(&mut self, committed: LogPosition) {
+        self.reported_commit = self.reported_commit.max(committed);
     }
 
     /// Starts a pre-vote, or postpones it if this member may not run for election yet.
@@ -97,7 +95,6 @@ impl Quorum {
             }
             return;
         }
-        self.slow_voter_deadline = self.slow_voter_deadline.min(now + SLOW_VOTER_TIMEOUT);
         let follower = self.follower().cloned();
         let mut election = self.new_round(now);
         election.follower = follower;
@@ -237,13 +234,16 @@ impl Quorum {
         } else {
             self.voters.majority()
         };
-        let (reported, wait_until) = self.reported_commit;
-        let may_lead = log.end() >= reported || wait_until <= now;
+        if matches!(&self.role, Role::Prospective(it) if it.granted.len() >= needed) {
+            self.first_majority_at.get_or_insert(now);
+        }
+        let waited = now.since(self.first_majority_at.unwrap_or(now));
+        let may_lead = log.end() >= self.reported_commit || waited >= NEWER_LOG_TIMEOUT;
         match &self.role {
             Role::Prospective(election)
                 if may_lead
                     && election.granted.len() >= needed
-                    && !self.awaits_slow_voter(now, election) =>
+                    && !self.awaits_slow_voter(waited, election) =>
             {
                 self.become_candidate(now, log, out);
             }
@@ -270,11 +270,9 @@ impl Quorum {
 
     /// Returns whether a voter that may have a newer backup has neither responded nor failed. Only
     /// a member that has had no leader since its start can have been restored.
-    fn awaits_slow_voter(&self, now: Instant, election: &Election) -> bool {
+    fn awaits_slow_voter(&self, waited: Duration, election: &Election) -> bool {
         let finished = election.granted.len() + election.rejected.len() + election.retry_at.len();
-        finished < self.voters.len()
-            && self.high_watermark.is_none()
-            && now < self.slow_voter_deadline
+        finished < self.voters.len() && self.high_watermark.is_none() && waited < SLOW_VOTER_TIMEOUT
     }
 
     /// Returns a random backoff after a lost election. Its range doubles with each consecutive

@@ -119,10 +119,10 @@ pub struct Quorum {
     pub(crate) backoff: Backoff,
     /// Earliest time of the next pre-vote.
     pub(crate) election_not_before: Instant,
-    /// The highest commit that another voter has reported, and the end of the wait for that voter.
-    pub(crate) reported_commit: (LogPosition, Instant),
-    /// The end of the wait for slow voters, or `NEVER` before the first pre-vote.
-    pub(crate) slow_voter_deadline: Instant,
+    /// The highest end of committed records that another voter has reported.
+    pub(crate) reported_commit: LogPosition,
+    /// When a majority first granted a pre-vote. The waits for a newer log count from then.
+    pub(crate) first_majority_at: Option<Instant>,
     next_tag: u64,
     pub(crate) in_flight: BTreeMap<RequestTag, (BrokerId, RequestKind)>,
     pub(crate) discovery: Discovery,
@@ -157,8 +157,8 @@ impl Quorum {
             lost_elections: 0,
             backoff: Backoff::default(),
             election_not_before: now,
-            reported_commit: (LogPosition::default(), now),
-            slow_voter_deadline: Instant::NEVER,
+            reported_commit: LogPosition::default(),
+            first_majority_at: None,
             next_tag: 0,
             in_flight: BTreeMap::new(),
             discovery: Discovery {

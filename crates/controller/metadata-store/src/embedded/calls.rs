@@ -104,7 +104,7 @@ impl Embedded {
         };
         match (&decoded.response, history) {
             (quorum_core::Response::Vote(_), Some(history)) => {
-                (self.quorum).on_commit_reported(now.instant, history.committed());
+                (self.quorum).on_commit_reported(history.committed());
             }
             (quorum_core::Response::Fetch(fetch), history) if fetch.snapshot.is_some() => {
                 self.snapshot_history = history;

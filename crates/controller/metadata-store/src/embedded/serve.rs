@@ -184,9 +184,7 @@ impl Embedded {
                 };
                 return wire::vote_response(&response, &self.controllers(), history);
             }
-            PeerHistory::Compatible(it) => {
-                self.quorum.on_commit_reported(now.instant, it.committed())
-            }
+            PeerHistory::Compatible(it) => self.quorum.on_commit_reported(it.committed()),
             PeerHistory::Unknown => {}
         }
         let mut actions = Vec::new();

@@ -162,9 +162,10 @@ fn epoch_of_responder_with_another_disk_is_ignored() {
 #[test]
 fn older_majority_waits_for_newer_log_until_timeout() {
     let mut quorum = standalone_voter(Instant(0), ms(1_000), ms(20));
-    for (elapsed_ms, state) in [(1_000, State::Prospective), (11_000, State::Candidate)] {
+    quorum.on_commit_reported(at(1, 2));
+    // The time without a majority does not count.
+    for (elapsed_ms, state) in [(20_000, State::Prospective), (30_000, State::Candidate)] {
         let now = Instant(0) + ms(elapsed_ms);
-        quorum.on_commit_reported(now, at(1, 2));
         let response = VoteResponse {
             epoch: LeaderEpoch(1),
             leader: None,

@@ -99,7 +99,7 @@ pub(crate) struct DeclareRestoreCommand {
     /// Accept log directories for which there is no backup.
     #[arg(long, conflicts_with = "zookeeper_only")]
     pub(crate) allow_empty: bool,
-    /// Also accept metadata that was created anew, without the former topics, users and ACLs.
+    /// Also accept metadata that was created anew, or restored from before release 0.4.0.
     #[arg(long, conflicts_with = "zookeeper_only")]
     pub(crate) new_metadata: bool,
     #[command(flatten)]

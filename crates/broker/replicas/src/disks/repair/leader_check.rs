@@ -61,11 +61,17 @@ impl Replicas {
         mut fetch: RepairFetch,
         end: Offset,
     ) {
+        let image = self.shared.image.load();
+        if image
+            .partition(fetch.key.0, fetch.key.1)
+            .is_none_or(|it| it.leader != fetch.source)
+        {
+            return self.schedule_repair_retry(cx, fetch.key);
+        }
         if fetch.fetch_offset >= end {
             hosted.lock().completeness = Completeness::Differs(CopyReason::Unrepairable);
             return self.schedule_repair_retry(cx, fetch.key);
         }
-        let image = self.shared.image.load();
         let Some(to) = self
             .shared
             .broker_target(&image, fetch.source, LANE_REPAIR, FETCH_TIMEOUT)
