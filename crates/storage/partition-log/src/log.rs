@@ -30,7 +30,7 @@ use crate::tail_copy::TailCopy;
 
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Recovery {
-    /// Whether a compacted segment was replaced by a larger one, which may have deleted keys.
+    /// Whether a compacted segment was replaced by a larger one, which may revive deleted keys.
     pub has_older_compacted_segment: bool,
     /// Another partition whose files were in the log's directory, and are now a stray.
     pub foreign_partition: Option<PartitionIndex>,

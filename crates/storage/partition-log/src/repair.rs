@@ -394,6 +394,7 @@ impl PartitionLog {
             return Err(error);
         }
         self.save_corrupt_ranges()?;
+        self.save_segment_list()?;
         Ok(true)
     }
 

@@ -54,9 +54,8 @@ pub(crate) struct ListComparison {
     /// Base offsets of the sealed segments that have the listed size, and whose successor is
     /// listed. A crash does not remove a file and keep a later one.
     pub(crate) confirmed: BTreeSet<Offset>,
-    /// The offsets up to the next listed segment, for each segment that has the listed size but is
-    /// followed by an unlisted one.
-    pub(crate) interrupted: BTreeMap<Offset, Offset>,
+    /// Maps each unchanged segment that is followed by an unlisted one to its listed successor.
+    pub(crate) displaced_successors: BTreeMap<Offset, Offset>,
 }
 
 impl ListComparison {
@@ -154,12 +153,14 @@ impl PartitionLog {
                     let bases = self.segments[index..].iter().map(|it| it.base);
                     comparison.suspect.extend(bases.take_while(|it| *it < end));
                 } else if next.base < end.min(trusted_end) {
-                    comparison.interrupted.insert(base, end);
+                    comparison.displaced_successors.insert(base, end);
                 }
             } else {
                 comparison.suspect.insert(base);
             }
         }
+        // This makes the list outdated, so that the next start does not repeat the recovery.
+        self.replacement_count += u64::from(!comparison.suspect.is_empty());
         Ok(comparison)
     }
 

@@ -1,7 +1,7 @@
 //! Removes segments that an operator has copied into a log which already covers their offsets.
 //!
 //! They come from another replica, or from a backup that predates a cleaning. The tombstones for
-//! their records may have expired. Recovery handles the overlaps among unflushed segments.
+//! their records may have expired. Recovery handles the overlaps that a machine crash leaves.
 
 use std::path::PathBuf;
 
@@ -70,7 +70,7 @@ impl PartitionLog {
         listed: &ListComparison,
     ) -> Result<Option<Offset>, LogError> {
         let (base, next) = (self.segment_base(index), self.segment_base(index + 1));
-        let listed_end = listed.interrupted.get(&base).copied();
+        let listed_end = listed.displaced_successors.get(&base).copied();
         // Without a list, every segment must be read, so only the compacted ones are checked.
         let limit = listed_end.unwrap_or(self.cleaned_end());
         if next >= limit {

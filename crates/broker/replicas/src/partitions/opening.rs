@@ -44,7 +44,7 @@ struct OpenedLog {
     log: Box<PartitionLog>,
     high_watermark: Offset,
     origin: LogOrigin,
-    may_have_deleted_keys: bool,
+    has_older_compacted_segment: bool,
     /// Whether the log is empty, has lost files or is corrupt.
     may_lack_records: bool,
 }
@@ -203,7 +203,7 @@ impl Replicas {
             log,
             high_watermark,
             origin,
-            may_have_deleted_keys,
+            has_older_compacted_segment,
             may_lack_records,
         } = opened.map_err(|error| HostingError::Log(location.directory, error))?;
         if may_lack_records {
@@ -227,7 +227,7 @@ impl Replicas {
             new.settings.clone(),
         );
         hosted.lock().origin = origin;
-        if may_have_deleted_keys {
+        if has_older_compacted_segment {
             hosted.lock().completeness = Completeness::Differs(CopyReason::MissedDeletions);
         }
         self.partitions.insert(hosted);
@@ -307,7 +307,7 @@ fn open_log(
     producers.on_high_watermark(high_watermark);
     log_open_transactions(name, producers);
     Ok(OpenedLog {
-        may_have_deleted_keys: recovery.has_older_compacted_segment,
+        has_older_compacted_segment: recovery.has_older_compacted_segment,
         origin: origins.record(directory, new, (&mut log, &recovery))?,
         log: Box::new(log),
         high_watermark,

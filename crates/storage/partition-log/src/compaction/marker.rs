@@ -35,7 +35,7 @@ impl PartitionLog {
     }
 
     /// Makes the next cleaning include the compacted segments that are larger than listed. Returns
-    /// whether there are any.
+    /// whether there are any. Such a log must not lead while another replica can.
     pub(crate) fn mark_grown_segments_dirty(
         &mut self,
         listed: &ListComparison,
@@ -46,6 +46,7 @@ impl PartitionLog {
         else {
             return Ok(false);
         };
+        self.record_lost_files()?;
         self.move_cleaned_marker(base).map(|()| true)
     }
 

@@ -317,3 +317,17 @@ fn longer_segment_of_another_replica_is_shortened() {
     fixture.open();
     assert_eq!(fixture.values(), all);
 }
+
+#[test]
+fn repaired_log_is_not_recovered_again() {
+    let [mut fixture, mut intact] = [(); 2].map(|()| Fixture::new(small_config()));
+    fill(&mut fixture, 100);
+    fill(&mut intact, 100);
+    fixture.close_clean();
+    fixture.disk.remove_file(&segment_path(0, "log")).unwrap();
+    fixture.open();
+    fixture.restart_clean();
+    repair_all(&mut fixture, &mut intact, 1);
+    fixture.restart_clean();
+    assert!(!fixture.recovery.scanned);
+}
