@@ -414,9 +414,9 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         &[Mutant {
             name: "files: an abort after the cleaned range goes unnoticed",
             edits: &[edit(
-                "storage/partition-log/src/compaction/swap.rs",
-                "transactions.awaits_commit_marker()",
-                "transactions.awaits_commit_marker() && !MUTATED",
+                "storage/partition-log/src/compaction/cleaning.rs",
+                "if transactions.awaits_commit_marker()",
+                "if transactions.awaits_commit_marker() && !MUTATED",
             )],
         }],
         Finder::Test {
@@ -478,6 +478,20 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         Finder::Test {
             target: "effects",
             name: "older_directory_continues",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "files: a replica with an older compacted segment stays in the ISR",
+            edits: &[edit(
+                "storage/partition-log/src/compaction/marker.rs",
+                "self.record_lost_files()?;",
+                "if !MUTATED { self.record_lost_files()?; }",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "larger_segment_from_backup",
         },
     ),
 ];

@@ -363,15 +363,23 @@ fn corrupt_follower_keeps_its_log_if_writes_need_it() {
 
 #[test]
 fn follower_with_larger_segment_from_backup_is_rebuilt() {
-    let mut fixture = start_partition(&[1, 2, 3], &[("delete.retention.ms", "500")]);
-    put(&mut fixture, "gone", Some(&"x".repeat(2000)));
-    let path = partition_dir().join(format!("{:020}.log", 0));
-    let backup = fixture.disk(FOLLOWER).read(&path).unwrap();
-    put(&mut fixture, "kept", Some("1"));
-    put(&mut fixture, "gone", None);
-    write_filler_records(&mut fixture);
-    fixture.stop_node(FOLLOWER);
-    write_file(&fixture, FOLLOWER, &path, &backup);
-    start_and_settle(&mut fixture, FOLLOWER);
-    assert_replicas_serve(&fixture, &["busy", "kept"]);
+    for has_same_offsets in [false, true] {
+        let mut fixture = start_partition(&[1, 3], &[("delete.retention.ms", "500")]);
+        put(&mut fixture, "gone", Some(&"x".repeat(2000)));
+        let path = partition_dir().join(format!("{:020}.log", 0));
+        let mut backup = fixture.disk(FOLLOWER).read(&path).unwrap().to_vec();
+        put(&mut fixture, "kept", Some("1"));
+        put(&mut fixture, "gone", None);
+        write_filler_records(&mut fixture);
+        fixture.stop_node(FOLLOWER);
+        if has_same_offsets {
+            backup.extend_from_slice(&fixture.disk(FOLLOWER).read(&path).unwrap());
+        }
+        write_file(&fixture, FOLLOWER, &path, &backup);
+        start_and_settle(&mut fixture, FOLLOWER);
+        assert_eq!(
+            stored_values(&fixture, FOLLOWER),
+            stored_values(&fixture, 0)
+        );
+    }
 }

@@ -55,7 +55,7 @@ pub struct Cleaning {
     pub(super) claim: Arc<CleanerClaim>,
     pub(super) files: LogFiles,
     pub(super) config: Arc<LogConfig>,
-    /// The segments from the start of the log to the end of the dirty range.
+    /// All segments. Those after the dirty range are only searched for markers.
     pub(super) sources: Vec<SourceSegment>,
     pub(super) dirty_range: Range<Offset>,
     pub(super) filter: BatchFilter,
@@ -98,8 +98,10 @@ pub(super) struct CleaningState {
 pub(super) enum Phase {
     /// Building the offset map.
     Mapping(SegmentReader, TransactionTracker),
-    /// The offset map is complete, and the first segment group is next.
-    Mapped(TransactionTracker),
+    /// Reading on to the markers of the mapped transactions, which confirm the transaction indexes.
+    Confirming(SegmentReader, TransactionTracker),
+    /// The first segment group is next. Contains the abort markers that the indexes lack.
+    Mapped(Vec<Offset>),
     /// Writing a new segment.
     Copying(Box<GroupCopy>),
     /// The new segment is ready to replace the old ones.
@@ -205,6 +207,9 @@ impl Cleaning {
                     &mut state.offset_map,
                     &mut state.unreported_bytes,
                 )?,
+                Phase::Confirming(reader, transactions) => {
+                    self.confirm_next_batch(reader, transactions, &mut state.unreported_bytes)?
+                }
                 Phase::Copying(copying) => {
                     let (bytes, totals) = (&mut state.unreported_bytes, &mut state.stats);
                     self.copy_next_batch(copying, &state.offset_map, bytes, totals)?
@@ -219,12 +224,15 @@ impl Cleaning {
             if !has_more {
                 state.phase = match std::mem::take(&mut state.phase) {
                     Phase::Copying(copying) => Phase::Copied(copying),
-                    Phase::Mapping(_, transactions) => {
+                    Phase::Mapping(reader, transactions) if transactions.awaits_commit_marker() => {
+                        Phase::Confirming(reader, transactions)
+                    }
+                    Phase::Mapping(_, transactions) | Phase::Confirming(_, transactions) => {
                         self.group_segments(state);
                         let environment = &self.files.environment;
                         environment
                             .write_recovery_point(&self.files.partition, self.dirty_range.end)?;
-                        Phase::Mapped(transactions)
+                        Phase::Mapped(transactions.unindexed_aborts)
                     }
                     other => other,
                 };
@@ -249,7 +257,7 @@ impl Cleaning {
                 // The last records of a segment may have been compacted away.
                 let end = self.sources.get(index).map_or(Offset::ZERO, |it| it.end);
                 map.update_latest_offset(end + -1);
-                return Ok(true);
+                return Ok(end < self.dirty_range.end);
             }
             ReadItem::End => return Ok(false),
         };
@@ -278,6 +286,26 @@ impl Cleaning {
             map.update_latest_offset(header.last_offset());
         }
         Ok(!is_full)
+    }
+
+    /// Reads the next batch. Returns `false` once all mapped transactions have ended.
+    fn confirm_next_batch(
+        &self,
+        reader: &mut SegmentReader,
+        transactions: &mut TransactionTracker,
+        bytes: &mut u64,
+    ) -> Result<bool, LogError> {
+        match reader.next(&self.files, &self.sources)? {
+            ReadItem::Batch(batch) => {
+                *bytes += batch.header().size_in_bytes() as u64;
+                if batch.header().is_control() {
+                    transactions.on_marker(&batch);
+                }
+                Ok(transactions.awaits_commit_marker())
+            }
+            ReadItem::SegmentEnd(_) => Ok(true),
+            ReadItem::End => Ok(false),
+        }
     }
 
     /// Groups the segments that start within the mapped range. Each group becomes one new segment.

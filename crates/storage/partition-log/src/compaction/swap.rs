@@ -11,8 +11,7 @@ use std::sync::Arc;
 use types::{Now, Offset, Timestamp};
 
 use super::cleaning::{
-    Cleaning, CleaningInputs, CleaningProgress, CleaningState, CleaningStats, GroupCopy,
-    INFLATED_BYTES_MAX, Phase,
+    Cleaning, CleaningInputs, CleaningProgress, CleaningState, GroupCopy, INFLATED_BYTES_MAX, Phase,
 };
 use super::copying::{CleanedSegment, SegmentReader, SourceSegment, is_caused_by_log_change};
 use super::filter::{BatchFilter, LastBatch};
@@ -50,12 +49,10 @@ impl PartitionLog {
         })?;
         self.remove_leftover_files()?;
         let (from, below) = (cleanable.first_dirty_offset, cleanable.end_offset);
-        let count = self.segments.partition_point(|it| it.base < below);
-        let indexes = 0..count;
-        let sources: Vec<_> = indexes
+        let sources: Vec<_> = (0..self.segments.len())
             .filter_map(|index| self.source_segment(index))
             .collect();
-        let Some(first) = sources.first() else {
+        let Some(first) = sources.first().filter(|it| it.base < below) else {
             return Err(LogError::Inconsistent("there is nothing to clean".into()));
         };
         let retention = to_millis(self.config.delete_retention_ms);
@@ -177,8 +174,8 @@ impl PartitionLog {
         if let Some(corrupt) = self.corrupt_ranges.first() {
             return Err(corrupt.error());
         }
-        if let Phase::Mapped(transactions) = &state.phase {
-            self.rebuild_doubtful_indexes(transactions, &state.stats)?;
+        if let Phase::Mapped(unindexed_aborts) = &state.phase {
+            self.index_aborts(unindexed_aborts, cleaning.dirty_range.start)?;
             if self.truncation_count != cleaning.truncation_count {
                 return Ok(CleaningProgress::Abandoned(REASON_INDEX_REBUILT));
             }
@@ -213,18 +210,12 @@ impl PartitionLog {
         )))
     }
 
-    /// Rebuilds the transaction indexes that may lack an abort of the mapped records.
-    fn rebuild_doubtful_indexes(
-        &mut self,
-        transactions: &TransactionTracker,
-        stats: &CleaningStats,
-    ) -> Result<(), LogError> {
-        // Before its first cleaning, the log may have had no segment list.
-        let is_first = self.marked_cleaned_end <= Some(Offset::ZERO);
-        let next = (is_first && transactions.awaits_commit_marker()).then_some(stats.cleaned_end);
-        let markers = transactions.unindexed_aborts.iter().copied().chain(next);
-        let dirty = markers.filter(|it| *it >= stats.from.max(self.log_start));
-        let mut segments = Vec::from_iter(dirty.filter_map(|it| self.segment_index_for(it)));
+    /// Rebuilds the transaction indexes that lack the abort markers at the given offsets.
+    fn index_aborts(&mut self, markers: &[Offset], dirty_start: Offset) -> Result<(), LogError> {
+        let dirty = markers
+            .iter()
+            .filter(|it| **it >= dirty_start.max(self.log_start));
+        let mut segments = Vec::from_iter(dirty.filter_map(|it| self.segment_index_for(*it)));
         segments.dedup();
         self.rebuild_indexes(&segments)
     }

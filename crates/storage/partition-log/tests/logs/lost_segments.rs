@@ -307,13 +307,13 @@ fn segment_of_another_replica_does_not_hide_records() {
 fn longer_segment_of_another_replica_is_shortened() {
     let mut fixture = Fixture::new(small_config());
     fill(&mut fixture, 100);
-    let (all, end) = (fixture.values(), Offset(segment_bases(&fixture)[1] + 3));
-    let batches = read_batches(&mut fixture, Offset(0), end);
+    let all = fixture.values();
     fixture.close_clean();
-    fixture.disk.set_content(
-        &segment_path(0, "log"),
-        batches.iter().flat_map(|it| it.bytes().to_vec()).collect(),
-    );
+    let both =
+        [0, segment_bases(&fixture)[1]].map(|it| fixture.disk.content(&segment_path(it, "log")));
+    fixture
+        .disk
+        .set_content(&segment_path(0, "log"), both.concat());
     fixture.open();
     assert_eq!(fixture.values(), all);
 }

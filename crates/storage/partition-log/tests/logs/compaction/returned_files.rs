@@ -1,6 +1,8 @@
 //! Tests compacted logs into which an operator has copied older files.
 
-use environment::Disk as _;
+use std::sync::atomic::Ordering;
+
+use environment::{Disk as _, Job as _};
 use partition_log::{CleaningProgress, ExpectedLog, LeaderBatch, LogError};
 use records::{Batch, BatchBuilder, EndTransactionMarker};
 use types::{LeaderEpoch, Offset, ProducerEpoch, ProducerId};
@@ -171,9 +173,12 @@ fn assert_abort_is_noticed(records_before_marker: u8, records_after_marker: u8) 
     let (now, log) = (fixture.now, fixture.log());
     let cleanable = log.cleanable(Offset::MAX, now).unwrap().unwrap();
     let cleaning = log.begin_cleaning(&cleanable, &OPTIONS, now).unwrap();
-    environment::Job::run(&cleaning).unwrap();
-    let progress = log.continue_cleaning(&cleaning, now).unwrap();
-    assert!(matches!(progress, CleaningProgress::Abandoned(_)));
+    let mut steps = std::iter::repeat_with(|| {
+        cleaning.run().unwrap();
+        log.continue_cleaning(&cleaning, now).unwrap()
+    });
+    let end = steps.find(|it| !matches!(it, CleaningProgress::Continue(_)));
+    assert!(matches!(end, Some(CleaningProgress::Abandoned(_))));
     fixture.run_cleaning(i64::MAX, &OPTIONS).unwrap().unwrap();
     assert_eq!(fixture.records()[&0], (Some(0), Some("true".into())));
 }
@@ -222,4 +227,23 @@ fn newer_log_that_is_copied_over_older_one_replaces_its_segments() {
     }
     older.open();
     assert_eq!(older.records(), newer.records());
+}
+
+#[test]
+fn cleaner_reads_no_segment_under_partition_lock() {
+    let mut fixture = CompactionFixture::new(config());
+    append_transaction(&mut fixture, 1, true, 20);
+    fixture.flush();
+    let (now, reads_left) = (fixture.now, fixture.disk.disk.reads_until_failure.clone());
+    let log = fixture.log();
+    let cleanable = log.cleanable(Offset::MAX, now).unwrap().unwrap();
+    let cleaning = log.begin_cleaning(&cleanable, &OPTIONS, now).unwrap();
+    let mut progress = CleaningProgress::Continue(0);
+    while let CleaningProgress::Continue(_) = progress {
+        cleaning.run().unwrap();
+        reads_left.store(1, Ordering::Relaxed);
+        progress = log.continue_cleaning(&cleaning, now).unwrap();
+        reads_left.store(0, Ordering::Relaxed);
+    }
+    assert!(matches!(progress, CleaningProgress::Done(_)));
 }
