@@ -485,8 +485,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "files: a replica with an older compacted segment stays in the ISR",
             edits: &[edit(
                 "storage/partition-log/src/compaction/marker.rs",
-                "self.record_lost_files()?;",
-                "if !MUTATED { self.record_lost_files()?; }",
+                "self.record_older_segment()?;",
+                "if !MUTATED { self.record_older_segment()?; }",
             )],
         }],
         Finder::Test {

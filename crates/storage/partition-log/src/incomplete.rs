@@ -6,7 +6,8 @@ use types::{LeaderEpoch, Now, Offset};
 use crate::error::{IoContext as _, LogError, allow_shortage};
 use crate::log::PartitionLog;
 use crate::names::{
-    INCOMPLETE_MARKER, LOST_FILES_MARKER, REMOTE_RECORDS_MARKER, START_ADVANCED_MARKER,
+    INCOMPLETE_MARKER, LOST_FILES_MARKER, OLDER_SEGMENT_MARKER, REMOTE_RECORDS_MARKER,
+    START_ADVANCED_MARKER,
 };
 
 impl PartitionLog {
@@ -15,6 +16,7 @@ impl PartitionLog {
         let exists = |name: &str| entries.iter().any(|entry| entry.name == name);
         self.is_incomplete = exists(INCOMPLETE_MARKER);
         self.has_lost_files = exists(LOST_FILES_MARKER);
+        self.has_older_segment = self.has_lost_files && exists(OLDER_SEGMENT_MARKER);
         self.was_start_advanced = exists(START_ADVANCED_MARKER);
         self.has_remote_marker = exists(REMOTE_RECORDS_MARKER);
         self.load_previous_segments(entries);
@@ -29,7 +31,8 @@ impl PartitionLog {
             .write_atomically(INCOMPLETE_MARKER, format!("0\n{epoch}\n").as_bytes())?;
         self.is_incomplete = true;
         let keep_below = self.begin_keeping_segments()?;
-        self.reset_log(Offset::ZERO, keep_below, now)
+        self.reset_log(Offset::ZERO, keep_below, now)?;
+        self.clear_older_segment()
     }
 
     /// Reads the leader epoch in which an unfinished copy began. Releases before 0.4.0 omit it.
@@ -87,7 +90,27 @@ impl PartitionLog {
             self.forget_removal();
             self.files.remove(LOST_FILES_MARKER)?;
         }
-        Ok(())
+        self.clear_older_segment()
+    }
+
+    /// Returns whether a compacted segment was replaced by an older one, which may revive deleted
+    /// keys. This counts as a loss of files.
+    #[must_use]
+    pub fn has_older_segment(&self) -> bool {
+        self.has_older_segment
+    }
+
+    pub(crate) fn record_older_segment(&mut self) -> Result<(), LogError> {
+        self.has_older_segment = true;
+        self.create_empty_marker(OLDER_SEGMENT_MARKER)?;
+        self.record_lost_files()
+    }
+
+    fn clear_older_segment(&mut self) -> Result<(), LogError> {
+        match std::mem::take(&mut self.has_older_segment) {
+            true => self.files.remove(OLDER_SEGMENT_MARKER),
+            false => Ok(()),
+        }
     }
 
     /// Like [`Self::clear_lost_files`], but only until the next start.

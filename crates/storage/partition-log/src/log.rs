@@ -30,8 +30,6 @@ use crate::tail_copy::TailCopy;
 
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Recovery {
-    /// Whether a compacted segment was replaced by a larger one, which may revive deleted keys.
-    pub has_older_compacted_segment: bool,
     /// Another partition whose files were in the log's directory, and are now a stray.
     pub foreign_partition: Option<PartitionIndex>,
     /// Whether the directory had another topic ID, and is now a stray.
@@ -186,6 +184,7 @@ pub struct PartitionLog {
     pub(crate) previous_segments: Vec<Offset>,
     /// Whether segment files were lost. Another replica may still have their records.
     pub(crate) has_lost_files: bool,
+    pub(crate) has_older_segment: bool,
     /// Whether the log was rebuilt from remote storage since it last lost files.
     pub(crate) is_rebuilt: bool,
     /// Whether the `log-start-advanced` marker file exists.
@@ -455,6 +454,7 @@ impl PartitionLog {
             is_incomplete: false,
             previous_segments: Vec::new(),
             has_lost_files: false,
+            has_older_segment: false,
             is_rebuilt: false,
             was_start_advanced: false,
             marked_cleaned_end: None,

@@ -79,6 +79,8 @@ pub(crate) const REMOTE_RECORDS_MARKER: &str = "remote-records";
 /// Marker file that is created when segment files are found to be lost. It is removed once their
 /// records are restored or known to be unrecoverable.
 pub(crate) const LOST_FILES_MARKER: &str = "lost-files";
+/// Exists beside that marker while a compacted segment may have keys that were deleted.
+pub(crate) const OLDER_SEGMENT_MARKER: &str = "older-segment";
 
 pub(crate) fn file_name(base: Offset, kind: FileKind) -> String {
     format!("{:020}.{}", base.0, kind.suffix())

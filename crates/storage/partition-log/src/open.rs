@@ -86,6 +86,7 @@ impl PartitionLog {
         log.mark_lost_segments(&listing)?;
         let end = log.check_expectation(expected, recorded_end, &mut recovery)?;
         recovery.deleted_offsets = log.restored_offsets_below_start(restart);
+        log.check_for_older_segment(&listing.listed)?;
         let has_missing_suffix = end < log.log_end;
         // Orphaned indexes and the segment list are the evidence of a lost segment, so change them
         // only after the loss is recorded.
@@ -104,7 +105,6 @@ impl PartitionLog {
         if has_missing_suffix {
             log.truncate_missing_suffix(end, now)?;
         }
-        recovery.has_older_compacted_segment = log.mark_grown_segments_dirty(&listing.listed)?;
         log.reconcile_cleaned_end()?;
         recovery.corrupt_ranges = log.corrupt_ranges();
         Ok((log, recovery))

@@ -376,6 +376,11 @@ fn follower_with_larger_segment_from_backup_is_rebuilt() {
             backup.extend_from_slice(&fixture.disk(FOLLOWER).read(&path).unwrap());
         }
         write_file(&fixture, FOLLOWER, &path, &backup);
+        // Its first start finds no leader to copy from.
+        fixture.stop_node(0);
+        start_and_settle(&mut fixture, FOLLOWER);
+        fixture.stop_node(FOLLOWER);
+        fixture.start_node(0);
         start_and_settle(&mut fixture, FOLLOWER);
         assert_eq!(
             stored_values(&fixture, FOLLOWER),

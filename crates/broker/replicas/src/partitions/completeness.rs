@@ -83,8 +83,9 @@ impl PartitionState {
                 Completeness::Complete
             };
         }
-        if self.completeness == Completeness::Stale
-            && has_compaction_gaps(self.log.log_end_offset(), &fetched.batches)
+        if self.log.has_older_segment()
+            || self.completeness == Completeness::Stale
+                && has_compaction_gaps(self.log.log_end_offset(), &fetched.batches)
         {
             self.completeness = Completeness::Differs(CopyReason::MissedDeletions);
         }

@@ -11,7 +11,6 @@ use partition_log::{ExpectedLog, LogError, PartitionLog, Recovery};
 use replica_core::{Replica, ReplicaOffsets};
 use types::{Now, Offset, PartitionIndex, TopicId, TopicName, TopicPartition};
 
-use super::completeness::{Completeness, CopyReason};
 use super::origin::{LogOrigin, Origins, is_declared_restored};
 use super::transactions::log_open_transactions;
 use super::{HostedPartition, PartitionSettings};
@@ -44,7 +43,6 @@ struct OpenedLog {
     log: Box<PartitionLog>,
     high_watermark: Offset,
     origin: LogOrigin,
-    has_older_compacted_segment: bool,
     /// Whether the log is empty, has lost files or is corrupt.
     may_lack_records: bool,
 }
@@ -203,7 +201,6 @@ impl Replicas {
             log,
             high_watermark,
             origin,
-            has_older_compacted_segment,
             may_lack_records,
         } = opened.map_err(|error| HostingError::Log(location.directory, error))?;
         if may_lack_records {
@@ -227,9 +224,6 @@ impl Replicas {
             new.settings.clone(),
         );
         hosted.lock().origin = origin;
-        if has_older_compacted_segment {
-            hosted.lock().completeness = Completeness::Differs(CopyReason::MissedDeletions);
-        }
         self.partitions.insert(hosted);
         Ok(())
     }
@@ -307,7 +301,6 @@ fn open_log(
     producers.on_high_watermark(high_watermark);
     log_open_transactions(name, producers);
     Ok(OpenedLog {
-        has_older_compacted_segment: recovery.has_older_compacted_segment,
         origin: origins.record(directory, new, (&mut log, &recovery))?,
         log: Box::new(log),
         high_watermark,

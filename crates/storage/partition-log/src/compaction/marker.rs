@@ -34,20 +34,19 @@ impl PartitionLog {
         self.mark_if_cleaned()
     }
 
-    /// Makes the next cleaning include the compacted segments that are larger than listed. Returns
-    /// whether there are any. Such a log must not lead while another replica can.
-    pub(crate) fn mark_grown_segments_dirty(
+    /// Records that a compacted segment is larger than listed, and marks it as dirty.
+    pub(crate) fn check_for_older_segment(
         &mut self,
         listed: &ListComparison,
-    ) -> Result<bool, LogError> {
+    ) -> Result<(), LogError> {
         let Some(base) = listed
             .first_grown
             .filter(|it| Some(*it) < self.marked_cleaned_end)
         else {
-            return Ok(false);
+            return Ok(());
         };
-        self.record_lost_files()?;
-        self.move_cleaned_marker(base).map(|()| true)
+        self.record_older_segment()?;
+        self.move_cleaned_marker(base)
     }
 
     /// Creates a missing marker if the log has a checkpoint, without marking any record as clean.
