@@ -32,6 +32,8 @@ struct History {
     deleted: BTreeSet<u8>,
     /// The records that the group has read.
     read: BTreeSet<u8>,
+    /// The key that was last written at each offset.
+    written: BTreeMap<i64, u8>,
     snapshots: BTreeMap<usize, DiskCopy>,
 }
 
@@ -61,6 +63,7 @@ impl History {
             number: 0,
             deleted: BTreeSet::new(),
             read: BTreeSet::new(),
+            written: BTreeMap::new(),
             snapshots: BTreeMap::new(),
         }
     }
@@ -86,6 +89,7 @@ impl History {
         let response = fixture.produce_to(leader(fixture).expect("a leader"), &request);
         assert_eq!(response.error_code, 0);
         fixture.run_for_secs(1);
+        self.written.insert(response.base_offset, key);
         response.base_offset
     }
 
@@ -101,6 +105,11 @@ impl History {
                 if self.is_compacted {
                     self.produce(key, None);
                 } else {
+                    if !is_healthy(&mut self.fixture) {
+                        // This also deletes the missing records, so the group may pass them.
+                        self.read
+                            .extend(self.written.range(..offset).map(|(_, key)| key));
+                    }
                     delete_records(&mut self.fixture, offset + 1);
                 }
             }
