@@ -31,8 +31,7 @@ impl PartitionLog {
             .write_atomically(INCOMPLETE_MARKER, format!("0\n{epoch}\n").as_bytes())?;
         self.is_incomplete = true;
         let keep_below = self.begin_keeping_segments()?;
-        self.reset_log(Offset::ZERO, keep_below, now)?;
-        self.clear_older_segment()
+        self.reset_log(Offset::ZERO, keep_below, now)
     }
 
     /// Reads the leader epoch in which an unfinished copy began. Releases before 0.4.0 omit it.
@@ -90,11 +89,14 @@ impl PartitionLog {
             self.forget_removal();
             self.files.remove(LOST_FILES_MARKER)?;
         }
-        self.clear_older_segment()
+        if std::mem::take(&mut self.has_older_segment) {
+            self.files.remove(OLDER_SEGMENT_MARKER)?;
+        }
+        Ok(())
     }
 
     /// Returns whether a compacted segment was replaced by an older one, which may revive deleted
-    /// keys. This counts as a loss of files.
+    /// keys. This counts as a loss of files, and is cleared with it.
     #[must_use]
     pub fn has_older_segment(&self) -> bool {
         self.has_older_segment
@@ -104,13 +106,6 @@ impl PartitionLog {
         self.has_older_segment = true;
         self.create_empty_marker(OLDER_SEGMENT_MARKER)?;
         self.record_lost_files()
-    }
-
-    fn clear_older_segment(&mut self) -> Result<(), LogError> {
-        match std::mem::take(&mut self.has_older_segment) {
-            true => self.files.remove(OLDER_SEGMENT_MARKER),
-            false => Ok(()),
-        }
     }
 
     /// Like [`Self::clear_lost_files`], but only until the next start.

@@ -136,6 +136,7 @@ impl PartitionLog {
                 .listed
                 .suspect
                 .extend(self.segments_with_returned_records()?);
+            listing.listed.cleaned_end = self.cleaned_end();
         }
         Ok(orphans)
     }

@@ -49,8 +49,9 @@ pub(crate) struct ListComparison {
     /// active, or precede all listed ones. Includes the unlisted ones that follow a changed
     /// segment.
     pub(crate) suspect: BTreeSet<Offset>,
-    /// Base offset of the first segment that is larger than listed.
+    /// Base offset of the first segment that is larger than listed, and was intact then.
     pub(crate) first_grown: Option<Offset>,
+    pub(crate) cleaned_end: Offset,
     /// Base offsets of the sealed segments that have the listed size, and whose successor is
     /// listed. A crash does not remove a file and keep a later one.
     pub(crate) confirmed: BTreeSet<Offset>,
@@ -61,8 +62,12 @@ pub(crate) struct ListComparison {
 impl ListComparison {
     /// Returns the offset from which recovery must scan the log.
     pub(crate) fn scan_start(&self, recovery_point: Offset) -> Offset {
-        let first = self.suspect.first();
-        first.map_or(recovery_point, |it| recovery_point.min(*it))
+        match self.suspect.first() {
+            // A producer snapshot there may have an open transaction whose marker is compacted.
+            Some(first) if *first < self.cleaned_end => Offset::ZERO,
+            Some(first) => recovery_point.min(*first),
+            None => recovery_point,
+        }
     }
 }
 
@@ -146,7 +151,8 @@ impl PartitionLog {
             if is_unchanged && sizes.contains_key(&next.base) {
                 comparison.confirmed.insert(base);
             } else if let Some(&(end, _)) = listed.peek() {
-                if segment.size > size {
+                let was_missing = self.corrupt_ranges.iter().any(|it| it.segment == base);
+                if segment.size > size && size > 0 && !was_missing {
                     comparison.first_grown.get_or_insert(base);
                 }
                 if !is_unchanged {

@@ -31,15 +31,18 @@ impl Replicas {
         let can_block = self.can_block_leadership(&self.shared.image.load(), registration);
         let has_source = registration.has_other_leader(id);
         let intact_copies = self.count_successors(&self.shared.image.load(), registration);
+        let is_needed = self.is_needed_for_writes(hosted);
         let mut state = hosted.lock();
         if let Err(error) = state.set_interrupted_copy_aside(cx.now) {
             cx.effects.note_disk_failure(hosted, &error);
             return true;
         }
         // If two other replicas are intact, a corrupt leader can be repaired without the old
-        // segments, so delete them to make room for the copy.
+        // segments, so delete them to make room for the copy. But an operator may have put a
+        // segment back because all replicas lack it.
         if intact_copies >= 2
             && state.log.is_incomplete()
+            && !state.log.has_older_segment()
             && self
                 .losses
                 .elections(hosted.topic_id, hosted.name.partition)
@@ -67,6 +70,10 @@ impl Replicas {
             {
                 state.completeness = Completeness::Complete;
                 warn_not_copied(hosted, difference);
+            }
+            // The ISR has shrunk during the check of the leader. The repair tries again.
+            Completeness::Differs(CopyReason::Unrepairable) if is_needed => {
+                state.completeness = Completeness::Complete;
             }
             Completeness::Differs(difference) if can_block && has_source => {
                 drop(state);

@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use metadata::Image;
 use metadata::internal_topics::CLUSTER_METADATA;
 use partition_log::{DirectoryKind, LogDirectory};
-use types::{BrokerId, TopicPartition};
+use types::{BrokerId, TopicId, TopicPartition};
 
 use crate::runtime::sync::Mutex;
 use crate::{Replicas, locked};
@@ -28,20 +28,25 @@ impl UnknownLogs {
             .listed_directories()
             .iter()
             .filter(|it| it.kind == DirectoryKind::Log);
-        let unknown = logs
-            .map(|it| &it.partition)
-            .filter(|it| is_unknown(it, image, local) && directory.has_log(it));
-        locked(&self.0).extend(unknown.map(|it| (index, it.clone())));
+        let is_unknown = |log: &&TopicPartition| match assigned_topic(log, image, local) {
+            Some(topic) => {
+                !directory.has_opened(log) && directory.has_other_topic(log, topic).unwrap_or(false)
+            }
+            None => log.topic.as_str() != CLUSTER_METADATA && directory.has_log(log),
+        };
+        let unknown = Vec::from_iter(logs.map(|it| &it.partition).filter(is_unknown));
+        locked(&self.0).extend(unknown.into_iter().map(|it| (index, it.clone())));
     }
 }
 
-/// Another topic may have the name by now, so only an assignment shows that the log is in use.
-fn is_unknown(log: &TopicPartition, image: &Image, local: BrokerId) -> bool {
-    let partition = image
-        .topic(log.topic.as_str())
-        .and_then(|it| it.partition(log.partition));
-    log.topic.as_str() != CLUSTER_METADATA
-        && partition.is_none_or(|it| !it.replicas.contains(&local))
+/// Returns the topic that now has the log's name, if that replica is assigned to `local`.
+fn assigned_topic(log: &TopicPartition, image: &Image, local: BrokerId) -> Option<TopicId> {
+    let topic = image.topic(log.topic.as_str())?;
+    topic
+        .partition(log.partition)?
+        .replicas
+        .contains(&local)
+        .then_some(topic.id)
 }
 
 impl Replicas {
@@ -53,7 +58,13 @@ impl Replicas {
         );
         let mut paths = BTreeMap::new();
         for (index, log) in &logs {
-            if is_unknown(log, &image, self.shared.id)
+            // A new topic with the same name may have taken the log's place.
+            let is_replaced = assigned_topic(log, &image, self.shared.id).is_some_and(|topic| {
+                self.partitions
+                    .get(topic, log.partition)
+                    .is_none_or(|it| it.directory() == *index)
+            });
+            if !is_replaced
                 && !paths.contains_key(&log.topic)
                 && let Some(directory) = self.online_directory(*index)
                 && directory.has_log(log)

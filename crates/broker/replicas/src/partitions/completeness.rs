@@ -83,7 +83,7 @@ impl PartitionState {
                 Completeness::Complete
             };
         }
-        if self.log.has_older_segment()
+        if self.log.has_older_segment() && !self.log.is_incomplete()
             || self.completeness == Completeness::Stale
                 && has_compaction_gaps(self.log.log_end_offset(), &fetched.batches)
         {

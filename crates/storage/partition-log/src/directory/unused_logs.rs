@@ -31,6 +31,11 @@ impl LogDirectory {
             .filter(|it| !self.environment.is_opened(it))
     }
 
+    #[must_use]
+    pub fn has_opened(&self, partition: &TopicPartition) -> bool {
+        self.environment.is_opened(partition)
+    }
+
     pub(super) fn has_unrecovered_log(&self) -> bool {
         self.unopened_logs()
             .any(|it| self.missing_recovery_marker(it).is_some())

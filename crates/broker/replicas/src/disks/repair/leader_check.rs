@@ -42,15 +42,15 @@ impl Replicas {
         self.read_leader(cx, hosted, fetch, end);
     }
 
-    fn is_needed_for_writes(&self, hosted: &HostedPartition) -> bool {
-        let (image, min_isr) = (
-            self.shared.image.load(),
-            hosted.lock().settings.topic.min_insync_replicas,
-        );
-        image
-            .partition(hosted.topic_id, hosted.name.partition)
-            .is_some_and(|it| {
-                it.in_sync.contains(&self.shared.id) && it.in_sync.len() == min_isr as usize
+    /// Returns whether a copy must wait, because it would take the ISR below its minimum. A log
+    /// without its oldest records is copied anyway.
+    pub(crate) fn is_needed_for_writes(&self, hosted: &HostedPartition) -> bool {
+        let (image, state) = (self.shared.image.load(), hosted.lock());
+        let min_isr = state.settings.topic.min_insync_replicas as usize;
+        let partition = image.partition(hosted.topic_id, hosted.name.partition);
+        !state.log.is_missing(state.log.log_start_offset())
+            && partition.is_some_and(|it| {
+                it.in_sync.contains(&self.shared.id) && it.in_sync.len() == min_isr
             })
     }
 

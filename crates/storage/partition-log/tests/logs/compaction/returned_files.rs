@@ -1,6 +1,7 @@
 //! Tests compacted logs into which an operator has copied older files.
 
 use std::sync::atomic::Ordering;
+use std::time::Duration;
 
 use environment::{Disk as _, Job as _};
 use partition_log::{CleaningProgress, ExpectedLog, LeaderBatch, LogError};
@@ -132,7 +133,7 @@ fn append_transaction(
         &[],
     );
     fixture.append_batch(&builder);
-    (1..=other_records).for_each(|key| fixture.append(&[(Some(key), None)]));
+    (1..=other_records).for_each(|key| fixture.append(&[(Some(key), Some("1".into()))]));
     let marker = EndTransactionMarker {
         committed,
         coordinator_epoch: 0,
@@ -246,4 +247,45 @@ fn cleaner_reads_no_segment_under_partition_lock() {
         reads_left.store(0, Ordering::Relaxed);
     }
     assert!(matches!(progress, CleaningProgress::Done(_)));
+}
+
+#[test]
+fn missing_segment_that_is_put_back_is_not_older() {
+    let mut fixture = filled_log();
+    fixture.run_cleaning(i64::MAX, &OPTIONS).unwrap().unwrap();
+    let (path, now) = (segment_path(0, "log"), fixture.now);
+    let content = fixture.disk.disk.content(&path);
+    fixture.disk.remove_file(&path).unwrap();
+    fixture.log().isolate_missing_files(now).unwrap();
+    fixture.log().close_clean().unwrap();
+    fixture.disk.write_atomically(&path, &content).unwrap();
+    fixture.restart_clean();
+    assert!(!fixture.log().has_older_segment());
+}
+
+#[test]
+fn recovery_of_compacted_segment_does_not_reopen_transaction() {
+    let mut fixture = CompactionFixture::new(config());
+    append_transaction(&mut fixture, 1, false, 15);
+    // The cleaner keeps a producer's last batch.
+    let mut builder = BatchBuilder::new(Offset(0)).producer(ProducerId(1), ProducerEpoch(0), 1);
+    builder.append(fixture.now.wall, Some(&[0]), Some(b"1"), &[]);
+    fixture.append_batch(&builder);
+    for round in 1..4 {
+        (0..20).for_each(|key| fixture.append(&[(Some(round * 20 + key), Some("1".into()))]));
+        fixture.flush();
+        fixture.run_cleaning(i64::MAX, &OPTIONS).unwrap().unwrap();
+        fixture.advance_time(Duration::from_secs(2 * 86_400));
+    }
+    fixture.restart_clean();
+    let path = segment_path(fixture.segment_bases().into_iter().nth(1).unwrap(), "log");
+    fixture
+        .disk
+        .write_atomically(&path, &[fixture.disk.disk.content(&path), vec![0]].concat())
+        .unwrap();
+    fixture.restart_clean();
+    assert_eq!(
+        fixture.log().producers().unwrap().oldest_transaction(),
+        None
+    );
 }
