@@ -114,6 +114,12 @@ impl Producers {
         }
     }
 
+    /// Returns whether the first records of an open transaction are deleted.
+    #[must_use]
+    pub fn has_deleted_transaction(&self) -> bool {
+        !self.deleted.is_empty()
+    }
+
     /// Returns whether the producer has an open transaction in `epoch`.
     #[must_use]
     pub fn has_open_transaction(&self, producer_id: ProducerId, epoch: ProducerEpoch) -> bool {

@@ -194,7 +194,8 @@ impl PartitionLog {
 
     fn unload_state(&mut self) {
         self.writer = None;
-        self.producers = None;
+        // A snapshot would reopen such a transaction at its deleted first offset.
+        self.producers.take_if(|it| !it.has_deleted_transaction());
         if !self.epochs_unsaved {
             self.epochs = None;
         }

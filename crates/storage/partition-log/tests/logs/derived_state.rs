@@ -375,3 +375,23 @@ fn first_append_does_not_read_whole_active_segment() {
     append(&mut fixture, &batch(1000));
     assert_eq!(fixture.log().log_end_offset(), Offset(101));
 }
+
+#[test]
+fn releasing_memory_does_not_reopen_deleted_part_of_transaction() {
+    let mut fixture = Fixture::new(small_config());
+    for sequence in 0..2 {
+        let mut builder = BatchBuilder::new(Offset(0))
+            .producer(ProducerId(5), ProducerEpoch(0), sequence)
+            .transactional();
+        builder.append(Timestamp(1000), None, None, &[]);
+        append(&mut fixture, &builder.build());
+        fixture.append(0, &["other"]);
+        let now = fixture.now;
+        fixture.log().advance_log_start(Offset(1), now).unwrap();
+    }
+    fixture.log().release_memory().unwrap();
+    assert_eq!(
+        fixture.log().producers().unwrap().first_unstable_offset(),
+        Some(Offset(2))
+    );
+}
