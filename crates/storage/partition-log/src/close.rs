@@ -194,7 +194,7 @@ impl PartitionLog {
 
     fn unload_state(&mut self) {
         self.writer = None;
-        // A snapshot would reopen such a transaction at its deleted first offset.
+        // Reloading the snapshot would reopen a partly deleted transaction at its old first offset.
         self.producers.take_if(|it| !it.has_deleted_transaction());
         if !self.epochs_unsaved {
             self.epochs = None;

@@ -96,7 +96,7 @@ impl PartitionLog {
     }
 
     /// Returns whether a compacted segment was replaced by an older one, which may revive deleted
-    /// keys. This counts as a loss of files, and is cleared with it.
+    /// keys. [`Self::clear_lost_files`] resets this flag.
     #[must_use]
     pub fn has_older_segment(&self) -> bool {
         self.has_older_segment

@@ -136,7 +136,6 @@ impl PartitionLog {
                 .listed
                 .suspect
                 .extend(self.segments_with_returned_records()?);
-            listing.listed.cleaned_end = self.cleaned_end();
         }
         Ok(orphans)
     }
@@ -174,7 +173,9 @@ impl PartitionLog {
             && !has_lost_end
             && listing.listed.suspect.is_empty()
             && !self.lacks_derived_files(recovery_point);
-        let scan_start = listing.listed.scan_start(recovery_point);
+        let scan_start = listing
+            .listed
+            .scan_start(recovery_point, self.cleaned_end());
         // Recovery itself rebuilds the indexes of the segments that it scans.
         let unscanned = match skips_scan {
             true => self.segments.len(),

@@ -87,8 +87,11 @@ impl PartitionLog {
     ) -> Result<Recovery, LogError> {
         self.recovery_point = recovery_point;
         let complete_end = self.end_of_complete_writes(restart);
-        let (first, mut state) =
-            self.begin_scan(listed.scan_start(recovery_point), set_aside, now)?;
+        let (first, mut state) = self.begin_scan(
+            listed.scan_start(recovery_point, self.cleaned_end()),
+            set_aside,
+            now,
+        )?;
         let mut index = first;
         while index < self.segments.len() {
             if index > first {

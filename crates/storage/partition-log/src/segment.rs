@@ -47,7 +47,7 @@ pub(crate) struct Segment {
     pub(crate) needs_index_rebuild: bool,
     /// Whether the segment had no index file of any kind when the log was opened.
     pub(crate) was_found_unindexed: bool,
-    /// The size that the transaction index must have. One of another size is rebuilt.
+    /// Expected size of the transaction index in bytes. The index is rebuilt if its size differs.
     pub(crate) transaction_index_bytes: u64,
     /// Whether the transaction index has unflushed entries.
     pub(crate) has_unflushed_aborts: bool,

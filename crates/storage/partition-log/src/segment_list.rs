@@ -49,9 +49,8 @@ pub(crate) struct ListComparison {
     /// active, or precede all listed ones. Includes the unlisted ones that follow a changed
     /// segment.
     pub(crate) suspect: BTreeSet<Offset>,
-    /// Base offset of the first segment that is larger than listed, and was intact then.
+    /// Base offset of the first segment that has grown, excluding those listed as empty or corrupt.
     pub(crate) first_grown: Option<Offset>,
-    pub(crate) cleaned_end: Offset,
     /// Base offsets of the sealed segments that have the listed size, and whose successor is
     /// listed. A crash does not remove a file and keep a later one.
     pub(crate) confirmed: BTreeSet<Offset>,
@@ -61,10 +60,10 @@ pub(crate) struct ListComparison {
 
 impl ListComparison {
     /// Returns the offset from which recovery must scan the log.
-    pub(crate) fn scan_start(&self, recovery_point: Offset) -> Offset {
+    pub(crate) fn scan_start(&self, recovery_point: Offset, cleaned_end: Offset) -> Offset {
         match self.suspect.first() {
             // A producer snapshot there may have an open transaction whose marker is compacted.
-            Some(first) if *first < self.cleaned_end => Offset::ZERO,
+            Some(first) if *first < cleaned_end => Offset::ZERO,
             Some(first) => recovery_point.min(*first),
             None => recovery_point,
         }

@@ -28,7 +28,7 @@ impl LogDirectory {
         let listed = self.listed_directories.iter();
         let logs = listed.filter(|it| it.kind == DirectoryKind::Log && !self.restart.is_clean());
         logs.map(|it| &it.partition)
-            .filter(|it| !self.environment.is_opened(it))
+            .filter(|it| !self.has_opened(it))
     }
 
     #[must_use]
