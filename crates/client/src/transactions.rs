@@ -158,6 +158,7 @@ impl Cluster {
         producer_id: i64,
     ) -> Result<Option<i64>, ClientError> {
         let request = DescribeProducersRequest {
+            producer_ids: Vec::new(),
             topics: vec![TopicRequest {
                 name: topic.into(),
                 partition_indexes: vec![partition],

@@ -4,7 +4,7 @@ use super::Files;
 
 /// The fields that are added to each request, and the text that follows them. Tags start at "HW" in
 /// ASCII, far above those that Kafka assigns.
-const REQUEST_FIELDS: [(&str, &str, &str); 8] = [
+const REQUEST_FIELDS: [(&str, &str, &str); 9] = [
     (
         "alter_partition",
         "  WaitsForElr bool 0+ tag=18519@0+\n",
@@ -16,6 +16,11 @@ const REQUEST_FIELDS: [(&str, &str, &str); 8] = [
         "create_topics",
         "    HasBrokerMinIsr bool 5+ tag=18519@5+\n",
         "  timeoutMs ",
+    ),
+    (
+        "describe_producers",
+        "  ProducerIds []int64 0+ tag=18519@0+\n",
+        END_OF_REQUEST,
     ),
     (
         "fetch",
@@ -163,6 +168,7 @@ const TRANSACTION_HISTORY: &str = "  Markers []StoredMarker 1+ tag=18519@1+
     FirstOffset int64 1+
     FirstEpoch int32 1+
   BranchEpoch int32 1+ tag=18520@1+ default=0
+  ReconciledEpoch int32 1+ tag=18521@1+ default=0
 ";
 
 const MARKER_POSITION: &str = "        TopicId uuid 1+ tag=18519@1+
@@ -220,6 +226,11 @@ fn add_loss_fields(schemas: &mut Files) -> Result<(), String> {
             "protocol/schemas/records/transaction",
             TRANSACTION_HISTORY,
             "  ClientTransactionVersion ",
+        ),
+        (
+            "protocol/schemas/messages/describe_producers",
+            "        HasCommittedPreviousEpoch bool 0+ tag=18519@0+\n",
+            "        CurrentTxnStartOffset ",
         ),
         (
             "protocol/schemas/messages/write_txn_markers",

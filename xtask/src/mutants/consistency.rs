@@ -64,8 +64,8 @@ pub(super) const CONSISTENCY: &[Mutant] = &[
         edits: &[
             edit(
                 VERDICT,
-                "(None, _) if !self.may_omit_ids => ABORT,",
-                "(None, _) if MUTATED || !self.may_omit_ids => ABORT,",
+                "(None, _) if !self.may_omit_ids => FENCE,",
+                "(None, _) if MUTATED || !self.may_omit_ids => FENCE,",
             ),
             edit(
                 "broker/broker/src/transactions/hanging/unfiltered.rs",

@@ -49,10 +49,7 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
     (
         &[Mutant {
             name: "rewinds: a marker ends a transaction in doubt",
-            edits: &[edit(
-                "broker/replicas/src/partitions/in_doubt.rs",
-                "state.awaits_outcome(id)",
-                "state.awaits_outcome(id) && !MUTATED",
+            edits: &[edit("broker/replicas/src/partitions/in_doubt.rs","awaits_outcome: state.awaits_outcome(id)","awaits_outcome: state.awaits_outcome(id) && !MUTATED",
             )],
         }],
         Finder::Test {

@@ -56,6 +56,7 @@ use crate::transactions::availability::RejectedTransactions;
 use crate::transactions::hanging::HangingTransactions;
 use crate::transactions::markers::MarkerSender;
 use crate::transactions::producer_ids::{ProducerIdAllocator, ProducerIds};
+use crate::transactions::producer_lookups::ProducerLookups;
 use crate::transactions::verification::Verifications;
 use crate::transactions::{self, TransactionCoordinator, write_txn_markers};
 
@@ -117,6 +118,7 @@ pub struct Broker {
     pub(crate) rejected_transactions: RejectedTransactions,
     pub(crate) verifications: Verifications,
     pub(crate) markers: MarkerSender,
+    producer_lookups: ProducerLookups,
     pub(crate) hanging_transactions: HangingTransactions,
     pub(crate) leader_lag: Arc<LeaderLag>,
     pub(crate) lag_exporter: Arc<LagExporter>,
@@ -218,6 +220,7 @@ impl Broker {
             rejected_transactions: RejectedTransactions::default(),
             verifications: Verifications::new(&shared, &replicas, &calls),
             markers: MarkerSender::new(&shared, &transactions, &calls),
+            producer_lookups: ProducerLookups::new(&shared, &transactions, &calls),
             hanging_transactions: HangingTransactions::new(&shared, &replicas, &groups, &calls),
             leader_lag: Arc::default(),
             timeline_sync: TimelineSync::new(&shared, &replicas, &calls),
@@ -286,7 +289,12 @@ impl Broker {
                 }
             }
             if effects.coordinators_have_work {
-                self.markers.send(cx);
+                transactions::send_requests(
+                    &self.txn_coordinator,
+                    &self.markers,
+                    &self.producer_lookups,
+                    cx,
+                );
                 self.group_jobs.start_new(&self.replicas, cx);
                 self.shares.start_state_jobs(cx);
                 share::state::prune(&self.shared, &self.replicas, &self.share_coordinator, cx);
@@ -447,6 +455,7 @@ fn complete_call(
     deliver!(replicas);
     deliver!(verifications);
     deliver!(markers);
+    deliver!(producer_lookups);
     deliver!(shares);
     deliver!(metadata_log, |listener| listener);
     deliver!(lifecycle, |listener| listener);

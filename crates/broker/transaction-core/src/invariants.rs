@@ -14,6 +14,7 @@ use crate::{State, Transaction, TransactionRecord};
 pub(crate) fn assert_transition(previous: Option<&Transaction>, record: &TransactionRecord) {
     let next = record.value.as_deref();
     let is_valid = match (previous, next) {
+        (Some(previous), Some(next)) if is_reconciliation(previous, next) => true,
         (Some(previous), Some(next)) => {
             is_valid_state_change(previous.state, next.state)
                 && is_valid_producer_change(previous, next)
@@ -28,6 +29,16 @@ pub(crate) fn assert_transition(previous: Option<&Transaction>, record: &Transac
         is_valid,
         "invalid transition of transactional id {id}: {previous:?} to {next:?}"
     );
+}
+
+/// A reconciliation may skip lost transitions, but changes no recorded decision.
+fn is_reconciliation(previous: &Transaction, next: &Transaction) -> bool {
+    let (old, new) = (previous.producer, next.producer);
+    next.reconciled_epoch > previous.reconciled_epoch
+        && !previous.state.is_ending()
+        && new.id == old.id
+        && (new.epoch > old.epoch
+            || new.epoch == old.epoch && next.partitions.is_superset(&previous.partitions))
 }
 
 /// Checks a state transition. Only an open transaction can be committed, and a prepared outcome
@@ -54,6 +65,7 @@ fn is_valid_producer_change(previous: &Transaction, next: &Transaction) -> bool 
         State::Ongoing => new == old,
         State::PrepareCommit | State::PrepareAbort => is_same_id,
         State::Empty => is_same_id || (is_new_id && (old.is_exhausted() || is_new_producer)),
+        State::CompleteAbort if !previous.client_version.bumps_epoch() => is_same_id,
         State::CompleteCommit | State::CompleteAbort => {
             new == old || (is_new_id && previous.next_producer_id != ProducerId::NONE)
         }

@@ -36,3 +36,4 @@ pub use settings::TransactionSettings;
 pub use state::State;
 pub use transaction::{Transaction, TransactionRecord};
 pub use transactions::Transactions;
+pub use transactions::reconciliation::{LossEpochs, ProducerReport, ProducerReports};

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use types::{LeaderEpoch, ProducerId, TopicPartition};
+use types::{ProducerId, TopicPartition};
 
 use crate::{Producer, State, Transaction, TransactionVersion, TransactionalId};
 
@@ -18,9 +18,6 @@ pub struct InitProducer {
     /// A new producer does not take over a lower ID, because a restore may have lost its later
     /// epochs. Partitions would drop its batches as duplicates.
     pub producer_id_min: ProducerId,
-    /// The current branch of the coordinator's partition. The same applies to IDs from earlier
-    /// ones.
-    pub branch_epoch: LeaderEpoch,
 }
 
 #[derive(Clone, Debug)]
@@ -49,8 +46,6 @@ pub struct EndTransaction {
     pub restored_topics: Vec<String>,
     /// Whether `restored_topics` has the coordinator's own topic, which affects all transactions.
     pub is_coordinator_restored: bool,
-    /// The last branch of the coordinator's partition that has begun with an older or empty log.
-    pub rewind_epoch: LeaderEpoch,
     /// The client's transaction version.
     pub version: TransactionVersion,
 }
@@ -70,7 +65,6 @@ impl EndTransaction {
                 Some(it) if it.state == State::Ongoing && it.partitions.iter().any(is_restored) => {
                     true
                 }
-                Some(it) if it.branch_epoch < self.rewind_epoch => true,
                 _ => self.is_coordinator_restored,
             }
     }

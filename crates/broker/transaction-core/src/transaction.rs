@@ -25,6 +25,8 @@ pub struct Transaction {
     pub next_producer_id: ProducerId,
     /// The branch of the coordinator's partition in which the producer ID was assigned.
     pub branch_epoch: LeaderEpoch,
+    /// The latest branch in which this state is known to be current.
+    pub reconciled_epoch: LeaderEpoch,
     pub timeout_ms: i32,
     pub state: State,
     pub partitions: BTreeSet<TopicPartition>,
@@ -62,6 +64,7 @@ impl Transaction {
             previous_producer_id: ProducerId::NONE,
             next_producer_id: ProducerId::NONE,
             branch_epoch,
+            reconciled_epoch: branch_epoch,
             timeout_ms: 0,
             state: State::Empty,
             partitions: BTreeSet::new(),
@@ -91,19 +94,23 @@ impl Transaction {
     }
 
     /// Returns whether [`Transaction::initialized`] needs a new producer ID.
-    pub(crate) fn needs_id_to_initialize(&self, request: &InitProducer) -> bool {
+    pub(crate) fn needs_id_to_initialize(
+        &self,
+        request: &InitProducer,
+        branch_epoch: LeaderEpoch,
+    ) -> bool {
         let expected = request.expected_producer;
         let is_current = expected.is_none_or(|expected| expected.epoch == self.producer.epoch);
         let may_lack_epochs =
-            self.producer.id < request.producer_id_min || self.branch_epoch < request.branch_epoch;
+            self.producer.id < request.producer_id_min || self.branch_epoch < branch_epoch;
         self.producer.is_exhausted() && is_current || expected.is_none() && may_lack_epochs
     }
 
-    /// Returns the state after InitProducerId: the next epoch, or `new_id` if it needs one.
+    /// Returns the state after InitProducerId: the next epoch, or `new_id` and its branch.
     pub(crate) fn initialized(
         &self,
         request: &InitProducer,
-        new_id: Option<ProducerId>,
+        new_id: Option<(ProducerId, LeaderEpoch)>,
         now: Timestamp,
     ) -> Result<Self, TransactionError> {
         let current = self.producer.epoch;
@@ -113,7 +120,7 @@ impl Transaction {
             Some(_) => current,
             None => ProducerEpoch::NONE,
         };
-        if let Some(id) = new_id {
+        if let Some((id, _)) = new_id {
             producer = Producer {
                 id,
                 epoch: ProducerEpoch(0),
@@ -131,7 +138,8 @@ impl Transaction {
         Ok(Self {
             producer,
             last_epoch,
-            branch_epoch: new_id.map_or(self.branch_epoch, |_| request.branch_epoch),
+            branch_epoch: new_id.map_or(self.branch_epoch, |(_, epoch)| epoch),
+            reconciled_epoch: new_id.map_or(self.reconciled_epoch, |(_, epoch)| epoch),
             timeout_ms: request.timeout_ms,
             partitions: BTreeSet::new(),
             started_at: Timestamp::NONE,
@@ -194,13 +202,18 @@ impl Transaction {
     }
 
     /// Returns the state after all markers have been written.
-    pub(crate) fn completed(&self, now: Timestamp) -> Self {
+    pub(crate) fn completed(&self, may_be_outdated: bool, now: Timestamp) -> Self {
         let state = match self.state {
             State::PrepareCommit => State::CompleteCommit,
             _ => State::CompleteAbort,
         };
+        let mut producer = self.producer_after_end();
+        // These markers may have aborted a part of a later transaction in the same epoch.
+        if may_be_outdated && state == State::CompleteAbort && !self.client_version.bumps_epoch() {
+            producer.epoch = bump_epoch(producer.epoch);
+        }
         Self {
-            producer: self.producer_after_end(),
+            producer,
             next_producer_id: ProducerId::NONE,
             partitions: BTreeSet::new(),
             ..self.transition_to(state, now)

@@ -1,6 +1,7 @@
 //! Request handling and timeouts for the transactional IDs of one coordinator partition.
 
 mod end_txn;
+pub(crate) mod reconciliation;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -8,6 +9,7 @@ use std::sync::Arc;
 use coordinator_core::{Shard, Step, Ticket, WriteFailure};
 use types::{Instant, PartitionIndex, ProducerId, Timestamp, TopicId};
 
+use self::reconciliation::Reconciliation;
 use crate::ending::{CompletionBacklog, PendingCompletions};
 use crate::invariants::assert_transition;
 use crate::outcomes::Outcomes;
@@ -18,8 +20,8 @@ use crate::{
     TransactionVersion, TransactionalId, VerifyPartitions,
 };
 
-/// Maximum number of transactional IDs expired per batch.
-const EXPIRATIONS_PER_BATCH_MAX: usize = 500;
+/// Maximum number of transactional IDs that are expired or reconciled per batch.
+const RECORDS_PER_BATCH_MAX: usize = 500;
 
 type TransactionResult = Result<TransactionSuccess, TransactionError>;
 
@@ -35,6 +37,7 @@ pub struct Transactions {
     ongoing: BTreeSet<TransactionalId>,
     completions: PendingCompletions,
     parked: ParkedRequests,
+    reconciliation: Reconciliation,
     producer_ids: Box<dyn ProducerIds>,
     next_timeout_check: Instant,
     next_expiration_check: Instant,
@@ -52,6 +55,7 @@ impl Transactions {
             ongoing: BTreeSet::new(),
             completions: PendingCompletions::default(),
             parked: ParkedRequests::default(),
+            reconciliation: Reconciliation::default(),
             producer_ids: ids,
             next_timeout_check: Instant(0),
             next_expiration_check: Instant(0),
@@ -142,15 +146,17 @@ impl Transactions {
         request: &InitProducer,
         now: Timestamp,
     ) -> Result<Transaction, TransactionError> {
+        let branch_epoch = self.reconciliation.epochs.branch;
         let Some(transaction) = self.by_id.get(&request.id).cloned() else {
-            let unused = Transaction::new_unused(self.next_producer_id()?, request.branch_epoch);
+            let unused = Transaction::new_unused(self.next_producer_id()?, branch_epoch);
             return unused.initialized(request, None, now);
         };
-        if request
-            .expected_producer
-            .is_some_and(|expected| !transaction.accepts_producer(expected))
-        {
-            return Err(TransactionError::ProducerFenced);
+        // A new producer gets a new ID instead of waiting for the reconciliation.
+        if let Some(expected) = request.expected_producer {
+            self.check_reconciled(&request.id)?;
+            if !transaction.accepts_producer(expected) {
+                return Err(TransactionError::ProducerFenced);
+            }
         }
         if transaction.state == State::Ongoing {
             // A fenced producer must not abort the transaction of its successor.
@@ -162,9 +168,9 @@ impl Transactions {
             }
             return self.fence_producer(&transaction, now);
         }
-        let needs_id = transaction.needs_id_to_initialize(request);
+        let needs_id = transaction.needs_id_to_initialize(request, branch_epoch);
         let new_id = needs_id.then(|| self.next_producer_id()).transpose()?;
-        transaction.initialized(request, new_id, now)
+        transaction.initialized(request, new_id.map(|id| (id, branch_epoch)), now)
     }
 
     /// Handles AddPartitionsToTxn, starting a transaction if none is open.
@@ -206,6 +212,7 @@ impl Transactions {
         request: &AddPartitions,
         now: Timestamp,
     ) -> Result<Option<TransactionRecord>, TransactionError> {
+        self.check_reconciled(&request.id)?;
         let transaction = self.by_id.get(&request.id);
         let transaction = transaction.ok_or(TransactionError::InvalidProducerIdMapping)?;
         check_producer(transaction, request.producer)?;
@@ -229,6 +236,7 @@ impl Transactions {
     }
 
     fn verify(&self, request: &VerifyPartitions) -> TransactionResult {
+        self.check_reconciled(&request.id)?;
         let transaction = self.by_id.get(&request.id);
         let transaction = transaction.ok_or(TransactionError::InvalidProducerIdMapping)?;
         check_producer(transaction, request.producer)?;
@@ -296,7 +304,8 @@ impl Transactions {
         let now = step.now.wall;
         let ending = ids.filter_map(|id| {
             let transaction = self.by_id.get(id).filter(|it| it.state.is_ending())?;
-            Some(self.build_record(id, Some(transaction.completed(now))))
+            let completed = transaction.completed(self.needs_reconciliation(transaction), now);
+            Some(self.build_record(id, Some(completed)))
         });
         step.append(ending.collect());
     }
@@ -356,6 +365,7 @@ impl Transactions {
         let ongoing = self.ongoing.iter();
         let overdue = ongoing.filter_map(|id| {
             let transaction = self.by_id.get(id).filter(|it| it.has_timed_out(now))?;
+            self.check_reconciled(id).ok()?;
             Some((id.clone(), Arc::clone(transaction)))
         });
         let overdue: Vec<_> = overdue.collect();
@@ -397,7 +407,7 @@ impl Transactions {
         for record in &expired {
             reject_parked(self.parked.take(&record.id).into_iter(), step);
         }
-        for records in expired.chunks(EXPIRATIONS_PER_BATCH_MAX) {
+        for records in expired.chunks(RECORDS_PER_BATCH_MAX) {
             step.append(records.to_vec());
         }
     }
@@ -427,6 +437,8 @@ impl Shard for Transactions {
     type Response = TransactionResult;
 
     fn replay(&mut self, record: &TransactionRecord, _: Option<ProducerId>) {
+        self.reconciliation
+            .replay(&record.id, record.value.as_deref());
         let Some(value) = &record.value else {
             if let Some(removed) = self.by_id.remove(&record.id) {
                 self.outcomes.remove(removed.producer.id);
@@ -471,10 +483,12 @@ impl Shard for Transactions {
             ))
             .min(self.completions.next_deadline())
             .min(self.parked.next_deadline())
+            .min(self.reconciliation.next_deadline())
     }
 
     fn tick(&mut self, step: &mut Step<'_, Self>) {
         let now = step.now.instant;
+        self.reconciliation.tick(now);
         let unrecorded = self.completions.poll_retries(now);
         self.complete_transactions(unrecorded.iter(), step);
         for ticket in self.parked.expire(now) {

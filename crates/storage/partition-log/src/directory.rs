@@ -152,7 +152,7 @@ impl LogDirectory {
         };
         let mut warnings = Vec::from_iter(replaced_files_warning(path, restart));
         let last_run = LastRun::load_and_update(&*disk, path, &previous, restart)?;
-        restart.begin_run(&*disk, path, boot.as_deref())?;
+        restart.begin_run(&*disk, path, boot.as_deref(), previous.is_foreign())?;
         let registration = pending_registration::read(&*disk, path, restart)?;
         let new_logs = NewLogs::load(&*disk, path, restart)?;
 
@@ -250,7 +250,8 @@ impl LogDirectory {
     pub fn set_broker_epoch(&self, broker_epoch: BrokerEpoch) -> Result<(), LogError> {
         let is_unclean = self.restart.may_have_lost_writes() && self.has_unrecovered_log();
         let boot = self.boot_id.as_deref().filter(|_| !is_unclean);
-        let written = restart::write_running_marker(self.disk(), self.path(), boot, broker_epoch);
+        let written =
+            restart::write_running_marker(self.disk(), self.path(), boot, broker_epoch, false);
         if self.marked_epoch.swap(broker_epoch.0, Ordering::SeqCst) != broker_epoch.0
             && written.is_err()
         {

@@ -8,6 +8,7 @@
 use std::ops::{ControlFlow, Range};
 
 use log_state::{EpochStart, LeaderEpochs};
+use records::BatchHeader;
 use types::{LeaderEpoch, Offset};
 
 use crate::error::LogError;
@@ -101,18 +102,22 @@ impl PartitionLog {
         Ok(())
     }
 
-    /// Returns the leader epoch of the first local batch in `offsets`, unless it is corrupt.
     fn read_epoch(&mut self, offsets: Range<Offset>) -> Result<Option<LeaderEpoch>, LogError> {
-        let mut epoch = None;
+        Ok(self.read_header(offsets)?.map(|it| it.leader_epoch))
+    }
+
+    /// Returns the header of the first local batch in `offsets`, unless it is corrupt.
+    fn read_header(&mut self, offsets: Range<Offset>) -> Result<Option<BatchHeader>, LogError> {
+        let mut first = None;
         let read = self.for_each_header(
             offsets.start.max(self.log_start),
             offsets.end,
             |_, header| {
-                epoch = Some(header.leader_epoch);
+                first = Some(*header);
                 Ok(ControlFlow::Break(()))
             },
         );
-        Ok(if is_intact(read)? { epoch } else { None })
+        Ok(if is_intact(read)? { first } else { None })
     }
 
     /// Corrects the epochs if the scrub has stopped at `offset` only because they are too low.
@@ -122,6 +127,42 @@ impl PartitionLog {
             self.correct_epochs(offset..self.log_end, 2)?;
         }
         Ok(())
+    }
+
+    /// Corrects the epochs if they alone contradict `copy`, another replica's batch at the start of a
+    /// corrupt range.
+    pub(crate) fn confirm_epochs(&mut self, copy: &BatchHeader) -> Result<(), LogError> {
+        let offsets = copy.base_offset..self.log_end;
+        if self.epochs()?.epoch_for_offset(offsets.start) == Some(copy.leader_epoch) {
+            return Ok(());
+        }
+        self.ignoring_corrupt_ranges(
+            |log| match log.read_header(offsets.clone())? == Some(*copy) {
+                true => log.correct_epochs(offsets, 1),
+                false => Ok(()),
+            },
+        )
+    }
+
+    /// Lets `read` see the batches that the scrub has taken for corrupt because of their epochs.
+    pub(crate) fn ignoring_corrupt_ranges<T>(&mut self, read: impl FnOnce(&mut Self) -> T) -> T {
+        let corrupt_ranges = std::mem::take(&mut self.corrupt_ranges);
+        let result = read(self);
+        self.corrupt_ranges = corrupt_ranges;
+        result
+    }
+
+    /// Returns whether a checkpoint has a higher epoch below `end` than the last batch has, according
+    /// to both that batch and the segment list.
+    pub(crate) fn exceeds_last_epoch(
+        &mut self,
+        checkpointed: &LeaderEpochs,
+        end: Offset,
+    ) -> Result<bool, LogError> {
+        let (last, listed) = (Offset(end.0 - 1), self.unloaded_last_epoch);
+        Ok(listed.is_some()
+            && checkpointed.epoch_for_offset(last) > listed
+            && self.read_epoch(last..end)? == listed)
     }
 
     /// Returns the leader epoch of the last batch, if it is known without reading a file.

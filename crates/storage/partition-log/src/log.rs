@@ -202,8 +202,8 @@ pub struct PartitionLog {
     pub(crate) has_remote_marker: bool,
     /// The offset in the name of the `.start` marker file, or zero if there is none.
     pub(crate) marked_start: Offset,
-    /// A checkpointed start offset that the log's own files did not confirm at startup.
-    pub(crate) unconfirmed_start: Option<Offset>,
+    /// Whether the log was opened at a checkpointed offset that its own files did not confirm.
+    pub(crate) has_unconfirmed_start: bool,
     pub(crate) segment_list_version: ListVersion,
 }
 
@@ -471,7 +471,7 @@ impl PartitionLog {
             marked_cleaned_end: None,
             has_remote_marker: false,
             marked_start: Offset::ZERO,
-            unconfirmed_start: None,
+            has_unconfirmed_start: false,
             segment_list_version: ListVersion::default(),
         }
     }

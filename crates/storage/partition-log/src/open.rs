@@ -68,13 +68,13 @@ impl PartitionLog {
         if is_former_branch {
             expected.end_policy = expected.end_policy.max(EndPolicy::TruncateMissing);
         }
-        let start = log.choose_start(&listing, restart, is_former_branch)?;
+        let (start, ignored_start) = log.choose_start(&listing, restart, is_former_branch)?;
         let LoadedOffsets {
             mut recovery,
             recorded_end,
             has_lost_indexes,
         } = log.load_offsets(&listing, start, restart, expected, now)?;
-        recovery.ignored_start = log.unconfirmed_start.take_if(|it| *it > start);
+        recovery.ignored_start = ignored_start;
         log.mark_lost_segments(&listing)?;
         if listing.has(CORRUPT_RANGES_FILE) {
             allow_shortage(log.save_corrupt_ranges())?;

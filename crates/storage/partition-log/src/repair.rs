@@ -62,6 +62,9 @@ impl PartitionLog {
             .iter()
             .filter(|batch| corrupt.offsets.contains(&batch.header().base_offset));
         let batches: Vec<&Batch> = in_range.collect();
+        if let Some(first) = batches.first() {
+            self.confirm_epochs(first.header())?;
+        }
         let end = self.check_replacement(&corrupt.offsets, &batches)?;
         let len: u64 = batches.iter().map(|batch| batch.bytes().len() as u64).sum();
         let corrupt = self.make_room_for_repair(corrupt, len)?;

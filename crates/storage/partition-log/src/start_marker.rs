@@ -57,13 +57,14 @@ impl PartitionLog {
         self.move_start_marker(offset.max(self.marked_start))
     }
 
-    /// Returns the offset at which a log that is being opened starts at the earliest.
+    /// Returns the offset at which a log that is being opened starts at the earliest, and the
+    /// checkpointed one if that is ignored.
     pub(crate) fn choose_start(
         &mut self,
         listing: &DirectoryListing,
         restart: Restart,
         is_former_branch: bool,
-    ) -> Result<Offset, LogError> {
+    ) -> Result<(Offset, Option<Offset>), LogError> {
         let environment = &self.files.environment;
         let checkpointed = environment
             .log_offsets(self.partition())
@@ -71,18 +72,21 @@ impl PartitionLog {
             .unwrap_or_default();
         let confirmed = self.confirmed_start(checkpointed, restart)?;
         let may_lack_marker = listing.is_imported() || environment.is_imported;
-        self.unconfirmed_start = (confirmed < checkpointed).then_some(checkpointed);
-        Ok(if may_lack_marker && !is_former_branch {
-            checkpointed
-        } else {
-            confirmed
+        self.has_unconfirmed_start =
+            confirmed < checkpointed && may_lack_marker && !is_former_branch;
+        Ok(match self.has_unconfirmed_start {
+            true => (checkpointed, None),
+            false => (
+                confirmed,
+                (confirmed < checkpointed).then_some(checkpointed),
+            ),
         })
     }
 
     /// Returns whether the log was opened with a start offset that its own files did not confirm.
     #[must_use]
     pub fn has_unconfirmed_start(&self) -> bool {
-        self.unconfirmed_start.is_some()
+        self.has_unconfirmed_start
     }
 
     /// Returns the part of a checkpointed start offset that the log's own directory confirms.

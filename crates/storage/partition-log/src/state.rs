@@ -28,11 +28,7 @@ impl PartitionLog {
     pub fn end_of_epoch(&mut self, epoch: LeaderEpoch) -> Result<Option<EpochEnd>, LogError> {
         let (start, end) = (self.log_start, self.log_end);
         self.epochs()?;
-        // The scrub takes the batches of an omitted epoch for corrupt.
-        let corrupt_ranges = std::mem::take(&mut self.corrupt_ranges);
-        let restored = self.restore_omitted_epochs(epoch);
-        self.corrupt_ranges = corrupt_ranges;
-        restored?;
+        self.ignoring_corrupt_ranges(|log| log.restore_omitted_epochs(epoch))?;
         let epochs = self.epochs()?;
         let is_older_than_all = epochs.earliest().is_some_and(|first| epoch < first.epoch);
         let Some(mut epoch_end) = epochs.end_offset_for(epoch, end) else {
@@ -103,11 +99,11 @@ impl PartitionLog {
         end: Offset,
     ) -> Result<LeaderEpochs, LogError> {
         let mut epochs = match checkpointed {
-            Some(checkpointed) => {
+            Some(checkpointed) if !self.exceeds_last_epoch(checkpointed, end)? => {
                 let epochs = self.prepend_missing_epochs(checkpointed, end)?;
                 self.append_missing_epochs(epochs, end)?
             }
-            None => {
+            _ => {
                 self.epochs_unsaved = self.exists;
                 self.read_epochs_from_batches(end)?
             }

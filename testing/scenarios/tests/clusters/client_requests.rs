@@ -353,6 +353,7 @@ fn follower_describes_producers_of_partition() {
         partition_indexes: vec![0],
     };
     let request = DescribeProducersRequest {
+        producer_ids: Vec::new(),
         topics: vec![topic],
     };
     for node in [0, 1] {

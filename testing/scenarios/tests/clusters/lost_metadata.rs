@@ -238,20 +238,41 @@ fn running_controllers_write_lost_files_again() {
 }
 
 #[test]
-fn lost_snapshot_is_written_once_disk_has_space() {
-    let mut fixture = start_with_snapshot(1);
-    damage_metadata(&fixture, 0, ".checkpoint", true);
-    fixture.disk(0).inject(DiskFault {
-        operation: DiskOperation::Write,
-        path_contains: ".part".into(),
-        error: ErrorKind::StorageFull,
-        times: 3,
-    });
-    fixture.run_for_secs(20);
-    assert_eq!(
-        (fixture.exit_reason(0), snapshots(&fixture, 0).len()),
-        (None, 1)
-    );
+fn controller_neither_leads_nor_exits_until_lost_files_are_written() {
+    for case in 0..8 {
+        let (nodes, suffix, is_stopped) = (
+            [1, 3][case % 2],
+            [".log", ".checkpoint"][case / 2 % 2],
+            case >= 4,
+        );
+        println!("case {case}");
+        let mut fixture = start_with_snapshot(nodes);
+        for member in 0..nodes {
+            damage_metadata(&fixture, member, suffix, true);
+            fixture.disk(member).inject(DiskFault {
+                operation: DiskOperation::Write,
+                path_contains: ".part".into(),
+                error: ErrorKind::StorageFull,
+                times: 25,
+            });
+        }
+        let _pending = fixture.begin_send(0, 7, &create_topic_request("later", 1, 1));
+        fixture.run_for_secs(5);
+        assert_eq!(fixture.find_active_controller(), None);
+        if is_stopped {
+            fixture.stop_node(0);
+        } else {
+            fixture.run_for_secs(30);
+            assert!((0..nodes).all(|it| fixture.exit_reason(it).is_none()));
+            assert!(fixture.find_active_controller().is_some());
+        }
+        fixture.run_for_secs(2);
+        (0..nodes).for_each(|it| fixture.cluster.crash(it, Crash::Process));
+        fixture.start();
+        assert!(
+            fixture.image().topic("t19").is_some() && !fixture.image().has_unaccepted_rollback()
+        );
+    }
 }
 
 #[test]
@@ -262,13 +283,14 @@ fn append_does_not_hide_emptied_metadata_segment() {
     fixture.disk(0).open(&path, OpenMode::Truncate).unwrap();
     let _pending = fixture.begin_send(0, 7, &create_topic_request("second", 1, 1));
     fixture.run_for_secs(5);
+    assert_eq!(fixture.exit_reason(0), None);
     fixture.cluster.crash(0, Crash::Process);
     fixture.start();
     assert!(fixture.image().topic("first").is_some());
 }
 
 #[test]
-fn voter_does_not_install_corrupt_snapshot() {
+fn corrupt_snapshot_is_replaced_instead_of_installed() {
     let properties = "metadata.log.max.record.bytes.between.snapshots=10000\n";
     let mut fixture = Fixture::start_new(Layout::SeparateQuorum(1), properties);
     for number in 0.. {
@@ -279,20 +301,23 @@ fn voter_does_not_install_corrupt_snapshot() {
     }
     fixture.run_for_secs(3);
     let leader = fixture.active_controller();
-    let (voter, path) = ((leader + 1) % 3, snapshots(&fixture, leader).pop().unwrap());
-    fixture.stop_node(voter);
-    lose_metadata(&fixture, voter);
-    fixture.start_node(voter);
-    // The second change makes the snapshot intact again.
-    for count in [0, 1] {
+    let voter = (leader + 1) % 3;
+    // The second download follows too soon for another check, so the voter must reject it.
+    for early_count in [1, 0] {
+        fixture.stop_node(voter);
+        lose_metadata(&fixture, voter);
+        let path = snapshots(&fixture, leader).pop().unwrap();
         fixture
             .disk(leader)
             .flip_bit(path.as_ref(), 200, 3)
             .unwrap();
-        fixture.run_for_secs(5);
-        assert_eq!(
-            (fixture.exit_reason(voter), snapshots(&fixture, voter).len()),
-            (None, count)
-        );
+        fixture.start_node(voter);
+        fixture.run_for_secs(4);
+        assert_eq!(snapshots(&fixture, voter).len(), early_count);
     }
+    fixture.run_for_secs(10);
+    assert_eq!(
+        (fixture.exit_reason(voter), snapshots(&fixture, voter).len()),
+        (None, 1)
+    );
 }

@@ -33,6 +33,7 @@ mod log_directories;
 mod lost_files;
 mod lost_markers;
 mod lost_metadata;
+mod lost_transaction_state;
 mod maintenance;
 mod migration;
 mod min_isr_changes;

@@ -181,12 +181,7 @@ fn coordinator_that_may_have_lost_records_reuses_no_producer_id() {
         }
         recover(fixture);
         fixture.run_for_secs(10);
-        let error = if is_rewound {
-            ErrorCode::ProducerFenced.code()
-        } else {
-            0
-        };
-        assert_eq!(commit(fixture, TOPIC, id), error);
+        assert_eq!(commit(fixture, TOPIC, id), 0);
         let new_id = begin(fixture, TOPIC);
         assert_ne!(new_id, id);
         back_up(fixture, 1);
@@ -218,25 +213,4 @@ fn partitions_cannot_be_added_to_topics_of_coordinators() {
             ErrorCode::PolicyViolation.code()
         );
     }
-}
-
-#[test]
-fn commit_fails_after_coordinator_has_run_without_its_volume() {
-    let fixture = &mut start_ledger(
-        1,
-        setups().next().unwrap(),
-        "transaction.state.log.min.isr=1\n",
-    );
-    fixture.create_assigned_topic("__transaction_state", &[&[2]], &[]);
-    let id = begin(fixture, TOPIC);
-    for directory in ["/unmounted", "/data"] {
-        fixture.stop_node(1);
-        fixture
-            .cluster
-            .configure(1, &format!("log.dirs={directory}"));
-        recover(fixture);
-        fixture.run_for_secs(60);
-    }
-    // Partitions have taken the transaction for a hanging one.
-    assert_eq!(commit(fixture, TOPIC, id), ErrorCode::ProducerFenced.code());
 }

@@ -134,7 +134,13 @@ fn requests_that_are_not_always_retried_wait_for_their_log() {
         name: next_topic().as_str().into(),
         partition_indexes: vec![0],
     }];
-    let response = fixture.send(0, &DescribeProducersRequest { topics });
+    let response = fixture.send(
+        0,
+        &DescribeProducersRequest {
+            producer_ids: Vec::new(),
+            topics,
+        },
+    );
     assert_eq!(response.topics[0].partitions[0].error_code, 0);
 
     let response = fixture.send(2, &alter_log_dir_request(&next_topic(), &[0], "/data"));

@@ -124,7 +124,10 @@ fn check_topic_api(check: &mut ApiCheck<'_>, name: &str) -> bool {
                 name: name.into(),
                 partition_indexes: vec![0],
             }];
-            let request = describe_producers::DescribeProducersRequest { topics };
+            let request = describe_producers::DescribeProducersRequest {
+                producer_ids: Vec::new(),
+                topics,
+            };
             check.send(0, &request, TOPIC_DENIED);
         }
         ApiKey::DescribeTopicPartitions => {

@@ -23,7 +23,7 @@ use bytes::Bytes;
 use codec::{DecodeError, EncodeError};
 use coordinator_core::{Shard, Step};
 use environment::Output;
-use metadata::{Delta, Image};
+use metadata::{Delta, Image, PartitionRegistration};
 use records::Compression;
 use replica_core::AckOutcome;
 use replicas::partitions::{HostedPartition, PartitionTable};
@@ -32,9 +32,18 @@ use replicas::runtime::deadlines::{Task, TimerEvent};
 use replicas::runtime::shared::Shared;
 use replicas::runtime::sync::{AtomicU64, Ordering};
 use settings::BrokerConfig;
-use types::{Instant, Offset, TopicName};
+use types::{BrokerId, Instant, Offset, TopicName};
+
+use crate::api::access::Topics;
 
 pub(crate) use runtime::{CoordinatorRuntime, Leadership, Unavailable, partition_for_key};
+
+/// Returns the leader of the partition of an internal topic that has `key`.
+pub(crate) fn leader_for_key(image: &Image, topic: &str, key: &str) -> Option<BrokerId> {
+    let topic = Topics::new(image).internal_topic(topic)?;
+    let partition = topic.partition(partition_for_key(key, topic.partition_count()))?;
+    partition.has_leader().then_some(partition.leader)
+}
 
 /// Coordinator state that is stored in an internal topic, together with its record format.
 pub(crate) trait StoredShard: Shard {
@@ -69,6 +78,9 @@ pub(crate) trait StoredShard: Shard {
     /// Replaces the shard's snapshot, possibly skipping several. The first call follows loading,
     /// and passes the same snapshot twice.
     fn set_metadata(&mut self, previous: &Self::Metadata, current: &Arc<Self::Metadata>);
+
+    /// Passes the metadata of the shard's own partition, before that is loaded.
+    fn set_partition(&mut self, _partition: &PartitionRegistration) {}
 
     /// Returns whether the shard has pending work for the broker, such as transaction markers to
     /// send or assignments to compute.

@@ -11,7 +11,7 @@ use std::sync::Arc;
 use coordinator_core::{Coordinator, Responses, Step, Ticket};
 use environment::Reply;
 use log_state::Verification;
-use metadata::{Delta, Image, RemovalCause};
+use metadata::{Delta, Image, PartitionRegistration, RemovalCause};
 use protocol::{ErrorCode, Message};
 use replicas::locked;
 use replicas::partitions::{HostedPartition, PartitionTable};
@@ -349,15 +349,15 @@ impl<S: StoredShard> CoordinatorRuntime<S> {
     fn update_leaderships(
         &self,
         cx: &mut Context<'_>,
-        wanted: BTreeMap<PartitionIndex, (Arc<HostedPartition>, LeaderEpoch)>,
+        wanted: BTreeMap<PartitionIndex, (Arc<HostedPartition>, &PartitionRegistration)>,
     ) {
         let mut ended = Vec::new();
         let mut started = Vec::new();
         {
             let mut all = locked(&self.partitions);
             let is_wanted = |index: &PartitionIndex, led: &PartitionCoordinator<S>| {
-                wanted.get(index).is_some_and(|(partition, epoch)| {
-                    Arc::ptr_eq(partition, &led.partition) && *epoch == led.leader_epoch
+                wanted.get(index).is_some_and(|(partition, it)| {
+                    Arc::ptr_eq(partition, &led.partition) && it.leader_epoch == led.leader_epoch
                 })
             };
             all.retain(|index, led| {
@@ -367,12 +367,13 @@ impl<S: StoredShard> CoordinatorRuntime<S> {
                 }
                 stays
             });
-            for (index, (partition, leader_epoch)) in wanted {
+            for (index, (partition, registration)) in wanted {
                 all.entry(index).or_insert_with(|| {
-                    let shard = (self.new_shard)();
+                    let mut shard = (self.new_shard)();
+                    shard.set_partition(registration);
                     let led = Arc::new(PartitionCoordinator {
                         partition,
-                        leader_epoch,
+                        leader_epoch: registration.leader_epoch,
                         state: Mutex::new(State::Loading(ShardLoader::new(shard))),
                     });
                     started.push(led.clone());
@@ -472,7 +473,7 @@ impl<S: StoredShard> AnyRuntime for CoordinatorRuntime<S> {
                     if partition.leader == self.schedule.shared.id
                         && let Some(hosted) = partitions.get(topic.id, *index)
                     {
-                        led.insert(*index, (hosted, partition.leader_epoch));
+                        led.insert(*index, (hosted, &**partition));
                     }
                 }
             }

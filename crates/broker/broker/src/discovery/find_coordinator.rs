@@ -18,9 +18,9 @@ use types::{PartitionIndex, TopicName};
 
 use super::leader_queries::{self, LeaderQuery, WaitingRequest};
 use super::{Discovery, topic_creation};
-use crate::api::access::{Access, Operation, Resource, Topics};
+use crate::api::access::{Access, Operation, Resource};
 use crate::api::request::Request;
-use crate::coordinator::partition_for_key;
+use crate::coordinator::leader_for_key;
 use crate::transactions::availability::{self, RejectedTransactions};
 
 const KEY_TYPE_GROUP: i8 = 0;
@@ -226,13 +226,7 @@ fn locate_coordinator(
     topic: &str,
     key: &str,
 ) -> Result<CoordinatorAddress, ErrorCode> {
-    let topic = Topics::new(image).internal_topic(topic);
-    let partition =
-        topic.and_then(|topic| topic.partition(partition_for_key(key, topic.partition_count())));
-    let leader = partition
-        .filter(|partition| partition.has_leader())
-        .map(|partition| partition.leader);
-    let broker = leader
+    let broker = leader_for_key(image, topic, key)
         .and_then(|leader| image.broker(leader))
         .filter(|broker| !broker.fenced);
     let broker = broker.ok_or(ErrorCode::CoordinatorNotAvailable)?;

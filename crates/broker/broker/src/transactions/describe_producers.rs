@@ -1,7 +1,13 @@
 //! Handles DescribeProducers, which lists the active producers of a partition (KIP-664).
+//!
+//! A transaction coordinator names its producers in a tagged field. That needs `ClusterAction`
+//! instead of `Read`, and only leaders respond.
+
+use std::collections::BTreeSet;
 
 use codec::Text;
 use environment::Reply;
+use log_state::ProducerView;
 use protocol::ErrorCode;
 use protocol::messages::describe_producers::{
     DescribeProducersRequest, DescribeProducersResponse, PartitionResponse, ProducerState,
@@ -10,9 +16,9 @@ use protocol::messages::describe_producers::{
 use replicas::Replicas;
 use replicas::runtime::context::Context;
 use replicas::runtime::shared::Shared;
-use types::{PartitionIndex, TopicId, TopicName};
+use types::{PartitionIndex, ProducerId, TopicId, TopicName};
 
-use crate::api::access::Operation;
+use crate::api::access::{Operation, Resource, Topics};
 use crate::api::error_map;
 use crate::api::request::Request;
 
@@ -24,14 +30,23 @@ pub(crate) fn describe_producers(
     body: DescribeProducersRequest,
 ) -> Reply {
     let image = shared.image.load();
+    let is_lookup = !body.producer_ids.is_empty()
+        && request
+            .check(Operation::ClusterAction, Resource::CLUSTER)
+            .is_ok();
+    let wanted =
+        is_lookup.then(|| BTreeSet::from_iter(body.producer_ids.iter().map(|it| ProducerId(*it))));
     let topics = body.topics.iter().map(|topic| {
         let is_valid_name = TopicName::new(&topic.name).is_ok();
         let partitions = topic.partition_indexes.iter().map(|&partition_index| {
             let index = PartitionIndex(partition_index);
-            let topics = request.topics(&image);
+            let topics = match is_lookup {
+                true => Topics::new(&image),
+                false => request.topics(&image),
+            };
             let producers = match topics.by_name_and_partition(&topic.name, index, Operation::Read)
             {
-                Ok(resolved) => active_producers(replicas, resolved.id, index),
+                Ok(resolved) => active_producers(replicas, resolved.id, index, wanted.as_ref()),
                 Err(_) if !is_valid_name => Err(ErrorCode::InvalidTopicException),
                 Err(error) => Err(error),
             };
@@ -59,18 +74,32 @@ fn active_producers(
     replicas: &Replicas,
     topic: TopicId,
     index: PartitionIndex,
+    wanted: Option<&BTreeSet<ProducerId>>,
 ) -> Result<Vec<ProducerState>, ErrorCode> {
     let hosted = replicas
         .partitions
         .get(topic, index)
         .ok_or_else(|| replicas.not_hosted_error(topic, index))?;
+    if let Some(ids) = wanted {
+        let found = hosted
+            .look_up_producers(ids)
+            .ok_or(ErrorCode::NotLeaderOrFollower)?;
+        return Ok(found
+            .iter()
+            .map(|(it, has_committed)| to_wire(it, *has_committed))
+            .collect());
+    }
     // As in Kafka, followers respond too, so that tools can compare replicas.
     let mut hosted = hosted.lock();
     let producers = hosted
         .log
         .producers()
         .map_err(|error| error_map::log_error(&error))?;
-    let states = producers.iter().map(|producer| ProducerState {
+    Ok(producers.iter().map(|it| to_wire(&it, false)).collect())
+}
+
+fn to_wire(producer: &ProducerView, has_committed_previous_epoch: bool) -> ProducerState {
+    ProducerState {
         producer_id: producer.producer_id.0,
         producer_epoch: i32::from(producer.producer_epoch.0),
         last_sequence: producer.last_sequence,
@@ -79,8 +108,8 @@ fn active_producers(
         current_txn_start_offset: producer
             .transaction_first_offset
             .map_or(-1, |first| first.0),
-    });
-    Ok(states.collect())
+        has_committed_previous_epoch,
+    }
 }
 
 fn error_message(error: ErrorCode) -> &'static str {

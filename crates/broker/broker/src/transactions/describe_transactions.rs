@@ -8,7 +8,7 @@ use protocol::messages::describe_transactions::{
 };
 use replicas::runtime::context::Context;
 use replicas::runtime::shared::Shared;
-use transaction_core::Transaction;
+use transaction_core::{Transaction, Transactions};
 
 use super::TransactionCoordinator;
 use super::hanging::unfiltered::{self, UNFILTERED};
@@ -64,13 +64,17 @@ fn describe_by_id(
     }
     let result = txn_coordinator.read(id, |transactions| {
         let entry = transactions.get(id);
-        entry.map(|transaction| describe(filter, transaction))
+        entry.map(|transaction| describe(filter, transactions, transaction))
     });
     let entry = result.map_err(Unavailable::error_code)?;
     entry.ok_or(ErrorCode::TransactionalIdNotFound)
 }
 
-fn describe(filter: Option<Access<'_>>, transaction: &Transaction) -> TransactionState {
+fn describe(
+    filter: Option<Access<'_>>,
+    transactions: &Transactions,
+    transaction: &Transaction,
+) -> TransactionState {
     let mut topics: Vec<TopicData> = Vec::new();
     let partitions = transaction.partitions.iter();
     let visible = partitions.filter(|partition| {
@@ -90,7 +94,7 @@ fn describe(filter: Option<Access<'_>>, transaction: &Transaction) -> Transactio
     }
     let state_name = match filter {
         Some(_) => transaction.state.name(),
-        None => unfiltered::state_name(transaction),
+        None => unfiltered::state_name(transactions, transaction),
     };
     TransactionState {
         error_code: ErrorCode::None.code(),

@@ -11,7 +11,6 @@ use transaction_core::{EndTransaction, TransactionVersion};
 
 use super::TransactionCoordinator;
 use super::convert::{CoordinatorResult, error_code_for_version, flatten_result, producer};
-use super::storage::partition_of;
 use crate::api::access::{Operation, Resource};
 use crate::api::request::Request;
 
@@ -48,9 +47,6 @@ pub(crate) fn end_txn(
         producer,
         is_commit: body.committed,
         is_coordinator_restored: restored_topics.iter().any(|it| it == TRANSACTION_STATE),
-        rewind_epoch: partition_of(&image, id.name)
-            .map(|it| it.last_rewind.epoch)
-            .unwrap_or_default(),
         restored_topics,
         version: match version {
             EPOCH_BUMP_VERSION.. => TransactionVersion::EPOCH_BUMP,

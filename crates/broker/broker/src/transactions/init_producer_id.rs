@@ -11,7 +11,6 @@ use transaction_core::{InitProducer, Producer};
 use super::availability::{self, RejectedTransactions};
 use super::convert::producer;
 use super::producer_ids::{InitProducerId, ProducerIdAllocator, error_response};
-use super::storage::partition_of;
 use crate::api::access::{Operation, Resource};
 use crate::api::request::Request;
 
@@ -45,9 +44,6 @@ pub(crate) fn init_producer_id(
         timeout_ms: body.transaction_timeout_ms,
         expected_producer: (expected != Producer::NONE).then_some(expected),
         producer_id_min: image.first_producer_id_after_rollback(),
-        branch_epoch: partition_of(&image, id)
-            .map(|it| it.branch_epoch())
-            .unwrap_or_default(),
     });
     let request = InitProducerId {
         to: request.to,

@@ -44,14 +44,7 @@ impl MarkerSender {
         }
     }
 
-    /// Sends the markers that the coordinators have queued.
-    pub(crate) fn send(&self, cx: &mut Context<'_>) {
-        let mut markers: Vec<PendingMarker> = Vec::new();
-        self.txn_coordinator
-            .for_each_with_work(cx, |leadership, transactions| {
-                let ready = transactions.take_markers().into_iter();
-                markers.extend(ready.map(|marker| (leadership, marker)));
-            });
+    pub(super) fn send(&self, cx: &mut Context<'_>, markers: Vec<PendingMarker>) {
         let image = self.shared.image.load_full();
         let mut by_leader: BTreeMap<BrokerId, Vec<PendingMarker>> = BTreeMap::new();
         let mut local_results: Vec<(Leadership, MarkerResult)> = Vec::new();

@@ -16,16 +16,15 @@ use records::Compression;
 use replicas::runtime::shared::Shared;
 use settings::BrokerConfig;
 use transaction_core::{
-    LogPosition, Producer, ProducerIds, State, Transaction, TransactionRecord, TransactionSettings,
-    TransactionVersion, Transactions, WrittenMarker,
+    LogPosition, LossEpochs, Producer, ProducerIds, State, Transaction, TransactionRecord,
+    TransactionSettings, TransactionVersion, Transactions, WrittenMarker,
 };
 use types::{
     LeaderEpoch, Offset, PartitionIndex, ProducerEpoch, ProducerId, Timestamp, TopicName,
     TopicPartition,
 };
 
-use crate::api::access::Topics;
-use crate::coordinator::{StorageConfig, StoredShard, partition_for_key};
+use crate::coordinator::{StorageConfig, StoredShard};
 
 /// Maximum time that a response waits for its record to be committed.
 const COMMIT_TIMEOUT: Duration = Duration::from_secs(5);
@@ -39,15 +38,6 @@ pub(crate) fn new(config: &BrokerConfig, ids: Box<dyn ProducerIds>) -> Transacti
         expiration_check_interval: transactions.id_expiration_check_interval,
     };
     Transactions::new(settings, ids)
-}
-
-/// Returns the partition of `__transaction_state` that has a transactional ID.
-pub(super) fn partition_of<'a>(
-    image: &'a Image,
-    id: &str,
-) -> Option<&'a Arc<PartitionRegistration>> {
-    let topic = Topics::new(image).internal_topic(TRANSACTION_STATE)?;
-    topic.partition(partition_for_key(id, topic.partition_count()))
 }
 
 impl StoredShard for Transactions {
@@ -115,8 +105,15 @@ impl StoredShard for Transactions {
         self.set_version(**current);
     }
 
+    fn set_partition(&mut self, partition: &PartitionRegistration) {
+        self.set_loss_epochs(LossEpochs {
+            branch: partition.branch_epoch(),
+            rewind: partition.last_rewind.epoch,
+        });
+    }
+
     fn has_work(&self) -> bool {
-        self.has_markers()
+        self.has_markers() || self.has_lookup()
     }
 }
 
@@ -129,11 +126,13 @@ fn encode_log_value(
     let value = to_log_value(transaction, has_tags);
     let markers = Vec::from_iter(markers.iter().map(encode_marker));
     let branch_epoch = transaction.branch_epoch.0;
-    if has_tags || markers.is_empty() && branch_epoch == 0 {
+    let reconciled_epoch = transaction.reconciled_epoch.0;
+    if has_tags || markers.is_empty() && (branch_epoch, reconciled_epoch) == (0, 0) {
         return encode_value(
             &TransactionLogValue {
                 markers,
                 branch_epoch,
+                reconciled_epoch,
                 ..value
             },
             has_tags.into(),
@@ -142,6 +141,7 @@ fn encode_log_value(
     let second = TransactionLogValue {
         previous_producer_id: transaction.previous_producer_id.0,
         branch_epoch,
+        reconciled_epoch,
         markers,
         ..TransactionLogValue::default()
     };
@@ -157,6 +157,7 @@ fn decode_log_value(bytes: Bytes) -> Result<TransactionLogValue, DecodeError> {
     if let Ok(second) = next() {
         value.markers = second.markers;
         value.branch_epoch = second.branch_epoch;
+        value.reconciled_epoch = second.reconciled_epoch;
         value.previous_producer_id = second.previous_producer_id;
     }
     Ok(value)
@@ -241,6 +242,7 @@ fn decode_transaction(value: TransactionLogValue) -> Option<Transaction> {
         previous_producer_id: ProducerId(value.previous_producer_id),
         next_producer_id: ProducerId(value.next_producer_id),
         branch_epoch: LeaderEpoch(value.branch_epoch),
+        reconciled_epoch: LeaderEpoch(value.reconciled_epoch),
         timeout_ms: value.transaction_timeout_ms,
         state: State::from_code(value.transaction_status)?,
         partitions: partitions.collect(),
@@ -265,6 +267,7 @@ mod tests {
                 epoch: ProducerEpoch(3),
             },
             branch_epoch: LeaderEpoch(7),
+            reconciled_epoch: LeaderEpoch(9),
             last_epoch: ProducerEpoch::NONE,
             previous_producer_id: ProducerId(7),
             next_producer_id: ProducerId::NONE,
@@ -306,7 +309,7 @@ mod tests {
         assert_eq!(&value[..2], [0, 0]);
         let value = decode_log_value(value).expect("decodes");
         assert_eq!(value.client_transaction_version, 0);
-        assert_eq!(value.branch_epoch, 7);
+        assert_eq!((value.branch_epoch, value.reconciled_epoch), (7, 9));
     }
 
     #[test]

@@ -25,7 +25,7 @@ use replicas::runtime::sync::Mutex;
 use replicas::{Replicas, locked};
 use types::{Instant, PartitionIndex, ProducerEpoch, ProducerId, TopicName};
 
-use super::storage::partition_of;
+use crate::coordinator::leader_for_key;
 
 /// The setting that enables verification for producers that add partitions themselves.
 const VERIFICATION_ENABLE_KEY: &str = "transaction.partition.verification.enable";
@@ -250,7 +250,7 @@ impl Verifications {
 /// Returns the coordinator of a transactional ID as a request target.
 fn coordinator_target(shared: &Shared, transactional_id: &str) -> Option<Target> {
     let image = shared.image.load();
-    let leader = partition_of(&image, transactional_id)?.leader;
+    let leader = leader_for_key(&image, TRANSACTION_STATE, transactional_id)?;
     let timeout = shared.config.request_timeout;
     shared.broker_target(&image, leader, LANE_TRANSACTIONS, timeout)
 }

@@ -351,8 +351,8 @@ fn log_recovery(name: &TopicPartition, recovery: &Recovery) {
         tracing::error!(
             name: "segment files are missing", partition = %name, from = %missing.start,
             up_to = %missing.end,
-            "the files of these offsets have disappeared: copying them from another replica, if \
-             one has them"
+            "the records at these offsets are missing or incomplete: copying them from another \
+             replica, if one has them"
         );
     }
     if let Some(offset) = recovery.ignored_start {

@@ -17,7 +17,6 @@ fn open_transactions() -> Simulation {
             id: id.clone(),
             timeout_ms: 1000,
             expected_producer: None,
-            branch_epoch: types::LeaderEpoch(0),
             producer_id_min: types::ProducerId(0),
         };
         let ticket = simulation.send(|shard, ticket, step| shard.init_producer(ticket, init, step));

@@ -6,5 +6,6 @@ mod failover;
 mod first_version;
 mod invariants;
 mod producers;
+mod reconciliation;
 mod simulation;
 mod time;

@@ -90,7 +90,6 @@ fn invalid_transaction_timeout_is_rejected() {
             id: "x".into(),
             timeout_ms,
             expected_producer: None,
-            branch_epoch: types::LeaderEpoch(0),
             producer_id_min: types::ProducerId(0),
         };
         let mut responses =

@@ -81,6 +81,8 @@ pub(super) struct Simulation {
     pub(super) log: MemoryLog,
     pub(super) now: Now,
     pub(super) auto_commit: bool,
+    /// Applies to the next coordinator.
+    pub(super) loss_epochs: LossEpochs,
     /// Whether leaders write markers immediately.
     pub(super) writes_markers: bool,
     /// All markers sent so far.
@@ -104,6 +106,7 @@ impl Simulation {
                 wall: Timestamp(1_700_000_000_000),
             },
             auto_commit: true,
+            loss_epochs: LossEpochs::default(),
             writes_markers: true,
             markers: Vec::new(),
             responses: BTreeMap::new(),
@@ -178,8 +181,10 @@ impl Simulation {
     /// Replaces the coordinator with one that has loaded the committed part of the log.
     pub(super) fn fail_over(&mut self) {
         self.log.records.truncate(self.high_watermark);
+        self.high_watermark = self.log.records.len();
         self.next_id += 1000;
         let mut shard = new_shard(&self.settings, self.version, self.next_id);
+        shard.set_loss_epochs(self.loss_epochs);
         for record in &self.log.records {
             // Clear `last_epoch`, which the real log does not store.
             let mut record = record.clone();
@@ -225,7 +230,6 @@ impl Simulation {
             id: TRANSACTIONAL_ID.into(),
             timeout_ms: 60_000,
             expected_producer: expected,
-            branch_epoch: types::LeaderEpoch(0),
             producer_id_min: types::ProducerId(0),
         };
         self.send(|shard, ticket, step| shard.init_producer(ticket, request, step))
@@ -274,7 +278,6 @@ impl Simulation {
         let request = EndTransaction {
             restored_topics: Vec::new(),
             is_coordinator_restored: false,
-            rewind_epoch: types::LeaderEpoch(0),
             id: TRANSACTIONAL_ID.into(),
             producer,
             is_commit,

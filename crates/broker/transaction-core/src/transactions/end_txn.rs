@@ -22,6 +22,9 @@ impl Transactions {
         request: &EndTransaction,
         step: &mut Step<'_, Self>,
     ) {
+        if let Err(error) = self.check_reconciled(&request.id) {
+            return step.respond_now(ticket, Err(error));
+        }
         let spans_restore = request.commits_across_restore(self.by_id.get(&request.id));
         let decided = match request.version.bumps_epoch() {
             _ if spans_restore => Err(TransactionError::ProducerFenced),

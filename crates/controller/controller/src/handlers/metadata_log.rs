@@ -55,7 +55,7 @@ pub(super) fn fetch(
 }
 
 pub(super) fn fetch_snapshot(state: &mut State, incoming: IncomingRequest<'_>) -> Reply {
-    let to = incoming.to;
+    let (to, now) = (incoming.to, incoming.now);
     let request = match decode_body::<FetchSnapshotRequest>(incoming) {
         Ok(request) => request,
         Err(reply) => return reply,
@@ -63,11 +63,14 @@ pub(super) fn fetch_snapshot(state: &mut State, incoming: IncomingRequest<'_>) -
     let Some((parsed, bytes_max)) = wire::read_snapshot_request(&request) else {
         return to.reply(&wire::snapshot_error_response(ErrorCode::InvalidRequest));
     };
-    let (chunk, leader) = match &state.store {
-        ControllerStore::Embedded(store) => (
-            store.read_snapshot_chunk(&parsed, bytes_max),
-            store.leader(),
-        ),
+    let (chunk, leader) = match &mut state.store {
+        ControllerStore::Embedded(store) => {
+            store.prepare_download(now.instant, &parsed);
+            (
+                store.read_snapshot_chunk(&parsed, bytes_max),
+                store.leader(),
+            )
+        }
         ControllerStore::Zookeeper(store) => (
             store.read_snapshot_chunk(&parsed, bytes_max),
             store.leader(),

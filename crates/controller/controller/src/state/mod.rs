@@ -104,6 +104,7 @@ pub(crate) struct State {
     pub(crate) last_call: Option<Now>,
     /// During shutdown, the deadline for the leadership transfer.
     stop_deadline: Option<Instant>,
+    deferred_exits: Vec<Output>,
     /// When the shutdown started to wait for the timeline file.
     save_started_at: Option<Instant>,
 }
@@ -198,6 +199,7 @@ impl State {
             requested_wakeup: Instant::NEVER,
             last_call: None,
             stop_deadline: None,
+            deferred_exits: Vec::new(),
             save_started_at: None,
             settings,
         }
@@ -410,6 +412,7 @@ impl State {
             self.run_due_tasks(now, &mut effects);
             let may_commit = self.is_active() && !self.migration.needs_log();
             if may_commit {
+                self.rewrite_lost_files(now, self.driver.is_ready(), &mut effects);
                 self.process_jobs(now, &mut effects);
             }
             let more = may_commit && self.driver.is_ready();
@@ -420,13 +423,7 @@ impl State {
                 }
             }
         }
-        if effects
-            .outputs
-            .iter()
-            .any(|it| matches!(it, Output::Exit(_)))
-        {
-            self.rewrite_lost_files(now, true, &mut effects);
-        }
+        self.exit_when_saved(now, &mut effects);
         self.register_with_active(now, &mut effects);
         self.probe_waiting_quorum(now, &mut effects);
         self.succession.note_calls(&effects.outputs);

@@ -1,5 +1,6 @@
 //! Decides when the controller writes its image to the store.
 
+use environment::Output;
 use metadata_store::Effects;
 use quorum_core::LogPosition;
 use types::{LeaderEpoch, Now};
@@ -36,24 +37,31 @@ impl State {
     }
 
     /// Writes the metadata log again if an operator has removed its files.
-    pub(super) fn rewrite_lost_files(
-        &mut self,
-        now: Now,
-        is_last_call: bool,
-        effects: &mut Effects,
-    ) {
+    pub(super) fn rewrite_lost_files(&mut self, now: Now, is_urgent: bool, effects: &mut Effects) {
         let last = self.last_replayed();
         if let ControllerStore::Embedded(store) = &mut self.store
-            && self.image.open_transaction().is_none()
-            && store.has_lost_files(now.instant, is_last_call)
+            && store.has_lost_files(now.instant, is_urgent)
         {
-            store.rewrite_files(
-                now,
-                last,
-                self.written_at,
-                &mut self.image.records(),
-                effects,
-            );
+            store.rewrite_files(now, last, self.written_at, &self.image, effects);
+        }
+    }
+
+    /// Returns `false` if the metadata is only in memory and cannot be written yet.
+    pub(super) fn prepare_exit(&mut self, now: Now, effects: &mut Effects) -> bool {
+        self.rewrite_lost_files(now, true, effects);
+        match &mut self.store {
+            ControllerStore::Embedded(store) => !store.defer_exit(),
+            ControllerStore::Zookeeper(_) | ControllerStore::Memory(_) => true,
+        }
+    }
+
+    /// Withholds an exit in `effects` until the metadata is on disk.
+    pub(super) fn exit_when_saved(&mut self, now: Now, effects: &mut Effects) {
+        let is_exit = |it: &Output| matches!(it, Output::Exit(_));
+        effects.outputs.append(&mut self.deferred_exits);
+        if effects.outputs.iter().any(is_exit) && !self.prepare_exit(now, effects) {
+            self.deferred_exits
+                .extend(effects.outputs.extract_if(.., |it| is_exit(it)));
         }
     }
 

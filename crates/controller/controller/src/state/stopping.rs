@@ -49,13 +49,15 @@ impl State {
         {
             return out.push(Output::WakeAt(at));
         }
-        self.stop_deadline = None;
         let mut effects = Effects::default();
         if self.active_epoch.is_some() {
             // A closed store would commit nothing, so jobs would be retried forever.
             self.become_standby(now, &mut effects);
         }
-        self.rewrite_lost_files(now, true, &mut effects);
+        if !self.prepare_exit(now, &mut effects) {
+            return out.append(&mut effects.outputs);
+        }
+        self.stop_deadline = None;
         match &mut self.store {
             ControllerStore::Embedded(store) => {
                 if let Err(error) = store.close() {

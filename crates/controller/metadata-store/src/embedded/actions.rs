@@ -164,6 +164,7 @@ impl Embedded {
                     LogError::DiskFull { .. } | LogError::TooManyOpenFiles { .. },
                 )),
             ) => Ok(self.retry_fetch_after(now, &error)),
+            Err(error) if self.log.has_lost_files() => Ok(self.retry_fetch_after(now, &error)),
             Err(error) => Err(error),
         }
     }

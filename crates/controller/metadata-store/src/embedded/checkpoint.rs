@@ -179,12 +179,7 @@ impl Checkpoints {
         let Some(path) = self.snapshots.last().map(|newest| self.path(*newest)) else {
             return Ok(None);
         };
-        let mut latest = None;
-        for batch in read_snapshot(disk, &path)? {
-            let sets = decode_voters(&batch).map_err(|error| invalid_data(&path, &error))?;
-            latest = sets.into_iter().last().or(latest);
-        }
-        Ok(latest.map(|(_, voters)| voters))
+        latest_voters(&read_snapshot(disk, &path)?, &path)
     }
 
     fn path(&self, snapshot: LogPosition) -> PathBuf {
@@ -211,6 +206,10 @@ impl Checkpoints {
     pub(crate) fn read(&self, disk: &dyn Disk, snapshot: LogPosition) -> io::Result<Vec<Record>> {
         let path = self.path(snapshot);
         decode_records(&read_snapshot(disk, &path)?, &path)
+    }
+
+    pub(crate) fn verify(&self, disk: &dyn Disk, snapshot: LogPosition) -> io::Result<()> {
+        read_snapshot(disk, &self.path(snapshot)).map(drop)
     }
 
     /// Writes a snapshot under a temporary name, without flushing it.
@@ -249,22 +248,25 @@ impl Checkpoints {
             .write_all_at(&[bytes], position)
     }
 
-    /// Verifies a fully fetched snapshot, makes it durable, registers it and returns its records.
+    /// Verifies a fully fetched snapshot, makes it durable, registers it and returns its content.
     pub(crate) fn finish_fetched_snapshot(
         &mut self,
         disk: &Arc<dyn Disk>,
         snapshot: LogPosition,
-    ) -> Result<Vec<Record>, EmbeddedError> {
+    ) -> Result<(Vec<Record>, Option<Vec<Voter>>), EmbeddedError> {
         let path = self.part_path(snapshot);
         let batches = read_snapshot(&**disk, &path).map_err(|error| match error.kind() {
             io::ErrorKind::InvalidData => EmbeddedError::InvalidRecords(error.to_string()),
             _ => EmbeddedError::Io(error),
         })?;
-        let records = decode_records(&batches, &path)?;
+        let content = (
+            decode_records(&batches, &path)?,
+            latest_voters(&batches, &path)?,
+        );
         let file = disk.open(&path, OpenMode::ReadWrite)?;
         self.commit_job(disk, snapshot, file).run()?;
         self.add(&**disk, snapshot)?;
-        Ok(records)
+        Ok(content)
     }
 
     fn commit_job(
@@ -305,6 +307,15 @@ impl Checkpoints {
         }
         Ok(())
     }
+}
+
+fn latest_voters(batches: &[Batch], path: &Path) -> io::Result<Option<Vec<Voter>>> {
+    let mut latest = None;
+    for batch in batches {
+        let sets = decode_voters(batch).map_err(|error| invalid_data(path, &error))?;
+        latest = sets.into_iter().last().or(latest);
+    }
+    Ok(latest.map(|(_, voters)| voters))
 }
 
 fn invalid_data(path: &Path, reason: &dyn std::fmt::Display) -> io::Error {

@@ -44,7 +44,7 @@ impl StoredHistory {
         }
     }
 
-    fn is_beyond(&self, log_end: Offset) -> bool {
+    pub(super) fn is_beyond(&self, log_end: Offset) -> bool {
         self.history.committed().offset > log_end
     }
 

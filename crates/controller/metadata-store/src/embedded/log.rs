@@ -46,7 +46,7 @@ pub(crate) struct MetadataLog {
     uncommitted: VecDeque<(Batch, CommittedBatch)>,
     pub(crate) voters: VoterHistory,
     pub(crate) bytes_since_snapshot: u64,
-    snapshot_is_corrupt: bool,
+    pub(crate) snapshot_is_corrupt: bool,
     /// Whether segment files were lost, and are not written again yet.
     has_lost_segments: bool,
     /// Time at which the next files of deleted segments are due for removal.

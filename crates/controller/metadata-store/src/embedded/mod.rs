@@ -143,6 +143,8 @@ pub struct Embedded {
     /// Earliest time at which a failed snapshot may be retried.
     snapshot_retry_at: Instant,
     next_file_check: Instant,
+    /// Whether files are lost, and could not be written again yet.
+    is_rewrite_pending: bool,
     /// The in-flight flush and the offset up to which it covers the log. Truncation lowers the
     /// offset.
     pub(crate) in_flight_flush: Option<(JobId, Offset)>,
@@ -354,7 +356,7 @@ impl Store for Embedded {
     }
 
     fn needs_snapshot(&self) -> bool {
-        self.log.is_corrupt() && self.pending_snapshot.is_none()
+        self.log.is_corrupt() && self.pending_snapshot.is_none() && !self.is_rewrite_pending
     }
 
     fn on_job_completed(
@@ -407,7 +409,7 @@ impl Store for Embedded {
     }
 
     fn tick(&mut self, now: Now, effects: &mut Effects) {
-        if !self.campaigning || self.failed {
+        if !self.campaigning || self.failed || self.is_rewrite_pending {
             return;
         }
         if let Err(error) = self.log.remove_deleted_segments(now.instant) {
@@ -427,7 +429,9 @@ impl Store for Embedded {
     }
 
     fn next_deadline(&self) -> Instant {
-        if self.campaigning && !self.failed {
+        if self.is_rewrite_pending {
+            self.next_file_check
+        } else if self.campaigning && !self.failed {
             let deadline = (self.log.removal_due.min(self.scrubbing.next_slice_at))
                 .min(self.conflicts.next_deadline())
                 .min(self.next_non_voter_check())

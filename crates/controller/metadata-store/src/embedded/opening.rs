@@ -75,6 +75,7 @@ impl Embedded {
             pending_snapshot: None,
             snapshot_retry_at: now.instant,
             next_file_check: now.instant,
+            is_rewrite_pending: false,
             in_flight_flush: None,
             flush_began_at: now.instant,
             next_job_number: 0,
@@ -177,6 +178,16 @@ fn handle_lost_log(settings: &EmbeddedSettings) -> Result<(), EmbeddedError> {
     Ok(())
 }
 
+/// A directory created by Kafka has no `voter-state` file. The node may vote if it has a log or a
+/// stored vote, because either shows that the directory was not wiped.
+pub(super) fn has_voting_rights(
+    stored: Option<&Membership>,
+    election: &ElectionState,
+    log: &MetadataLog,
+) -> bool {
+    election.voted.is_some() || stored.map_or(!log.has_no_data(), |it| it.has_voting_rights)
+}
+
 /// Recovers the membership from the state file, the log and the node's settings.
 fn recover_membership(
     stored: Option<Membership>,
@@ -184,14 +195,10 @@ fn recover_membership(
     election: &ElectionState,
     log: &MetadataLog,
 ) -> Result<Membership, EmbeddedError> {
-    // A directory created by Kafka has no `voter-state` file. The node may vote if it has a log or
-    // a stored vote, because either shows that the directory was not wiped.
-    let has_state = !log.has_no_data() || election.voted.is_some();
-    let mut membership = stored.unwrap_or(Membership {
-        has_voting_rights: has_state,
-        ..Membership::default()
-    });
-    membership.has_voting_rights |= election.voted.is_some();
+    let membership = Membership {
+        has_voting_rights: has_voting_rights(stored.as_ref(), election, log),
+        ..stored.unwrap_or_default()
+    };
     let Some(expected) = settings.cluster_id.clone() else {
         return Ok(membership);
     };

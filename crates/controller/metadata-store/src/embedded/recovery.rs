@@ -12,6 +12,7 @@ use types::{BrokerId, DirectoryId, LeaderEpoch, Now, Timestamp};
 
 use super::history_file::StoredHistory;
 use super::log::{MetadataLog, leader_change_record};
+use super::opening::has_voting_rights;
 use super::state::{StateFiles, VoterOverrides};
 use super::voter_records::{version_record, voters_record};
 use super::{EmbeddedError, Voter};
@@ -45,14 +46,11 @@ impl StoppedLog {
         let files = StateFiles::new(directory.clone());
         let election = files.load_election(&*disk)?.unwrap_or_default();
         let state = files.load_membership(&*disk)?;
-        let has_voting_rights = election.voted.is_some()
-            || state
-                .as_ref()
-                .is_none_or(|it| it.membership.has_voting_rights);
-        let overrides = state.and_then(|it| it.overrides);
+        let overrides = state.as_ref().and_then(|it| it.overrides);
         let overrides = overrides.unwrap_or_default();
-        let history = StoredHistory::load(&*disk, &directory)?.history;
-        let (mut log, snapshot) = MetadataLog::load(disk, log, directory.clone(), &history, now)?;
+        let stored = StoredHistory::load(&*disk, &directory)?;
+        let (mut log, snapshot) =
+            MetadataLog::load(disk, log, directory.clone(), &stored.history, now)?;
         if let Some(start) = overrides.ignores_voters_before {
             log.ignore_voters_before(start);
         }
@@ -68,7 +66,8 @@ impl StoppedLog {
             image: image.map_err(|error| EmbeddedError::Corrupt(error.to_string()))?,
             previous_image,
             overrides,
-            may_vote: has_voting_rights && history.committed().offset <= log.end().offset,
+            may_vote: has_voting_rights(state.as_ref().map(|it| &it.membership), &election, &log)
+                && !stored.is_beyond(log.end().offset),
             log,
             directory,
             files,

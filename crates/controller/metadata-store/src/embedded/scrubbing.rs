@@ -10,6 +10,7 @@ use std::time::Duration;
 
 use environment::{JobId, Output};
 use partition_log::{ScrubJob, ScrubPosition};
+use quorum_core::SnapshotRequest;
 use types::{Instant, Now};
 
 use super::{Embedded, EmbeddedError};
@@ -19,6 +20,8 @@ use crate::Effects;
 const SLICE_BYTES: u64 = 1 << 20;
 /// Pause between two slices of a pass.
 const SLICE_INTERVAL: Duration = Duration::from_secs(1);
+/// Limits the reads of the snapshot while many brokers start.
+const DOWNLOAD_CHECK_INTERVAL: Duration = Duration::from_secs(10);
 /// Maximum delay between startup and the first pass.
 const INITIAL_DELAY_MAX: Duration = Duration::from_secs(3600);
 
@@ -32,6 +35,7 @@ pub(crate) struct ScrubState {
     in_flight: Option<(JobId, Arc<ScrubJob>)>,
     /// Whether a read has hit corruption since the last pass. Repeated hits trigger only one pass.
     corruption_suspected: bool,
+    next_download_check: Instant,
 }
 
 impl ScrubState {
@@ -46,6 +50,7 @@ impl ScrubState {
             position: None,
             in_flight: None,
             corruption_suspected: false,
+            next_download_check: now,
         }
     }
 
@@ -76,18 +81,29 @@ impl Embedded {
         }
     }
 
-    /// Ends a pass by verifying the snapshot, which is small enough to read in one step.
+    /// Verifies the snapshot, which is small enough to read in one step.
+    fn verify_snapshot(&mut self) -> io::Result<()> {
+        if let Some(reason) = self.log.check_snapshot()? {
+            tracing::error!(
+                name: "scrubbing finds a damaged snapshot",
+                "the snapshot of the metadata log is corrupt: {reason}. Replacing it with a new one"
+            );
+        }
+        Ok(())
+    }
+
+    /// Verifies the snapshot before a download begins, because its receiver cannot report corruption.
+    pub fn prepare_download(&mut self, now: Instant, request: &SnapshotRequest) {
+        if request.position == 0 && self.scrubbing.next_download_check <= now {
+            self.scrubbing.next_download_check = now + DOWNLOAD_CHECK_INTERVAL;
+            // The download itself reports an I/O error.
+            let _ = self.verify_snapshot();
+        }
+    }
+
     fn end_pass(&mut self, now: Now, effects: &mut Effects) {
-        match self.log.check_snapshot() {
-            Ok(None) => {}
-            Ok(Some(reason)) => {
-                tracing::error!(
-                    name: "scrubbing finds a damaged snapshot",
-                    "the snapshot of the metadata log is corrupt: {reason}. Replacing it with a \
-                     new one"
-                );
-            }
-            Err(error) => self.fail(&EmbeddedError::Io(error), effects),
+        if let Err(error) = self.verify_snapshot() {
+            self.fail(&EmbeddedError::Io(error), effects);
         }
         self.scrubbing.position = None;
         let pass_interval = self.scrubbing.pass_interval;

@@ -123,6 +123,9 @@ impl Embedded {
         if self.quorum.state() != quorum_core::State::Leader {
             return Err(QuorumError::NotLeader);
         }
+        if self.log.snapshot_is_corrupt {
+            return Err(QuorumError::NoSnapshot);
+        }
         let open = |snapshot: LogPosition| self.log.checkpoints.open(&*self.log.disk, snapshot);
         let source = match open(request.snapshot) {
             Ok(Some(source)) => source,

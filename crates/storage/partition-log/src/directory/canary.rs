@@ -15,7 +15,7 @@ use environment::{Disk, OpenMode, is_out_of_descriptors};
 
 use super::read_if_present;
 use crate::environment::HIGH_WATERMARKS;
-use crate::error::{IoContext as _, LogError};
+use crate::error::{IoContext as _, LogError, allow_shortage};
 use crate::files::allow_missing;
 use crate::names::TEMPORARY_SUFFIX;
 
@@ -48,8 +48,28 @@ pub(super) fn has_other_checksum(disk: &dyn Disk, directory: &Path) -> Result<bo
         && line != checksum_line(&read_high_watermarks(disk, directory)?).as_bytes())
 }
 
+/// Durably replaces a checkpoint, and the canary if that describes it.
+pub(crate) fn write_checkpoint(
+    disk: &dyn Disk,
+    directory: &Path,
+    name: &str,
+    content: &[u8],
+) -> Result<(), LogError> {
+    let path = directory.join(name);
+    let write = || {
+        disk.write_atomically(&path, content)
+            .context(|| format!("writing {}", path.display()))
+    };
+    if name != HIGH_WATERMARKS {
+        return write();
+    }
+    remove_checksum(disk, directory)?;
+    write()?;
+    allow_shortage(renew(disk, directory, content)).map(drop)
+}
+
 /// Removes the checksum, which needs no disk space.
-pub(crate) fn remove_checksum(disk: &dyn Disk, directory: &Path) -> Result<(), LogError> {
+fn remove_checksum(disk: &dyn Disk, directory: &Path) -> Result<(), LogError> {
     let path = directory.join(CANARY_FILE);
     let shortened = disk.read(&path).and_then(|content| {
         disk.open(&path, OpenMode::ReadWrite)?
@@ -72,7 +92,7 @@ pub(super) fn is_original(disk: &dyn Disk, directory: &Path) -> Result<bool, Log
 }
 
 /// Replaces the canary. After an error, the previous one remains valid.
-pub(crate) fn renew(
+pub(super) fn renew(
     disk: &dyn Disk,
     directory: &Path,
     high_watermarks: &[u8],

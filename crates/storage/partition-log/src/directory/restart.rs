@@ -144,6 +144,7 @@ impl Restart {
         disk: &dyn Disk,
         path: &Path,
         boot: Option<&str>,
+        is_imported: bool,
     ) -> Result<(), LogError> {
         // Write the running marker first. If a crash leaves both markers, the clean one is still
         // correct. After an unclean shutdown, omit the boot ID, so that a crash before the logs are
@@ -154,7 +155,7 @@ impl Restart {
                     may_have_crashed: false,
                 };
         let boot = boot.filter(|_| has_all_writes);
-        write_running_marker(disk, path, boot, self.broker_epoch())?;
+        write_running_marker(disk, path, boot, self.broker_epoch(), is_imported)?;
         allow_shortage(canary::renew(
             disk,
             path,
@@ -190,7 +191,9 @@ impl PreviousMarker {
             Self::Clean(marker) => {
                 find_number(&String::from_utf8_lossy(marker), CHECKSUM_FIELD).is_none()
             }
-            Self::Running(marker) => !marker.is_empty() && !expects_canary(marker),
+            Self::Running(marker) => {
+                !marker.is_empty() && find_property(marker, "canary").is_none()
+            }
         }
     }
 
@@ -206,7 +209,7 @@ impl PreviousMarker {
 
 /// Earlier releases have no canary.
 fn expects_canary(marker: &str) -> bool {
-    find_property(marker, "canary").is_some()
+    find_property(marker, "canary") == Some("true")
 }
 
 /// Returns whether the canary or the directory differs from that of a running marker.
@@ -290,6 +293,7 @@ pub(super) fn write_running_marker(
     path: &Path,
     boot: Option<&str>,
     broker_epoch: BrokerEpoch,
+    is_imported: bool,
 ) -> Result<(), LogError> {
     let has_canary = canary::exists(disk, path);
     let path = path.join(RUNNING_MARKER);
@@ -299,8 +303,11 @@ pub(super) fn write_running_marker(
         ("boot.id", boot.unwrap_or("")),
         ("broker.epoch", &epoch),
     ];
-    // A full disk may have had no space for the canary.
-    properties.extend(has_canary.then_some(("canary", "true")));
+    // The canary is created after the first marker, and only if the disk has space. Without the
+    // property, the next start repeats the import.
+    if has_canary || !is_imported {
+        properties.push(("canary", if has_canary { "true" } else { "false" }));
+    }
     let marker = write_properties(&properties);
     disk.write_atomically(&path, &marker)
         .context(|| format!("writing {}", path.display()))
@@ -363,6 +370,14 @@ mod tests {
             parse_clean_shutdown_marker(b"{\"version\":0}"),
             BrokerEpoch::NONE
         );
+    }
+
+    #[test]
+    fn own_marker_without_canary_is_not_foreign() {
+        let is_foreign =
+            |it: &str| PreviousMarker::Running(format!("version=1\n{it}")).is_foreign();
+        assert!(is_foreign(""));
+        assert!(!is_foreign("canary=false") && !expects_canary("canary=false"));
     }
 
     #[test]

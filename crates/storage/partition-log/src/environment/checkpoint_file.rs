@@ -6,9 +6,9 @@ use std::sync::Arc;
 use fail_stop::Mutex;
 use types::{Offset, TopicPartition};
 
-use super::{DirectoryState, HIGH_WATERMARKS};
+use super::{DirectoryState};
 use crate::directory::canary;
-use crate::error::{IoContext, LogError, allow_shortage};
+use crate::error::LogError;
 use crate::text_files;
 
 /// The content of a checkpoint file.
@@ -82,23 +82,11 @@ impl CheckpointFile {
             };
             Arc::clone(versions.in_flight.insert(Arc::new(offsets)))
         };
-        let path = environment.path.join(self.name);
         let content = text_files::write_offsets(offsets.iter());
-        let (disk, has_canary) = (
-            &**environment.file_cache.disk(),
-            self.name == HIGH_WATERMARKS,
-        );
-        let written = environment.verify_path().and_then(|()| {
-            if has_canary {
-                canary::remove_checksum(disk, &environment.path)?;
-            }
-            disk.write_atomically(&path, &content)
-                .context(|| format!("writing {}", path.display()))?;
-            if has_canary {
-                allow_shortage(canary::renew(disk, &environment.path, &content))?;
-            }
-            Ok(())
-        });
+        let disk = &**environment.file_cache.disk();
+        let written = environment
+            .verify_path()
+            .and_then(|()| canary::write_checkpoint(disk, &environment.path, self.name, &content));
         let mut versions = self.versions.lock();
         versions.in_flight = None;
         if written.is_ok() {

@@ -130,3 +130,36 @@ fn checkpoint_without_entries_is_completed_from_batches() {
     fixture.open();
     assert_eq!(*fixture.log().epochs().unwrap(), epochs);
 }
+
+#[test]
+fn checkpoint_whose_epochs_are_too_high_is_corrected() {
+    let mut intact = log_with_epochs();
+    for (entries, needs_repair) in [
+        ("3\n1 0\n5 16\n6 40\n", false),
+        ("3\n0 0\n4 16\n7 40\n", false),
+        ("1\n9 0\n", false),
+        ("3\n2 0\n4 16\n5 40\n", true),
+        ("3\n0 0\n4 6\n5 30\n", true),
+        ("1\n5 0\n", true),
+    ] {
+        let mut fixture = log_with_epochs();
+        fixture.close_clean();
+        let path = log_path().join("leader-epoch-checkpoint");
+        fixture
+            .disk
+            .set_content(&path, format!("0\n{entries}").into());
+        fixture.open();
+        assert_eq!(
+            !scrub(&mut fixture, 1 << 20).0.is_empty(),
+            needs_repair,
+            "{entries}"
+        );
+        repair_all(&mut fixture, &mut intact, 1);
+        fixture.restart_clean();
+        assert_eq!(
+            fixture.log().epochs().unwrap(),
+            intact.log().epochs().unwrap()
+        );
+        assert_eq!(fixture.values(), intact.values());
+    }
+}

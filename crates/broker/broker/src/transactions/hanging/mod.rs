@@ -35,7 +35,7 @@ use types::{
 };
 
 use self::unfiltered::UNFILTERED;
-use self::verdict::{Evidence, TransactionDescription, Verdict};
+use self::verdict::{Evidence, Resolution, TransactionDescription, Verdict};
 use crate::api::access::Topics;
 use crate::coordinator::{Leadership, partition_for_key};
 use crate::groups::GroupCoordinator;
@@ -323,19 +323,19 @@ impl HangingTransactions {
             let partition = (topic.name.as_str(), key.partition);
             let epoch = transaction.producer_epoch;
             let verdict = lookup.evidence.verdict(partition, key.producer_id, epoch);
-            let Verdict::Hanging { committed } = verdict else {
+            let Verdict::Hanging(resolution) = verdict else {
                 state.suspected.remove(&key);
                 continue;
             };
             let before = state.suspected.insert(key, lookup.coordinators.clone());
             if before.as_ref() == Some(&lookup.coordinators) {
-                hanging.push((key, transaction, committed));
+                hanging.push((key, transaction, resolution));
             }
         }
         drop((state, image));
-        for (key, transaction, committed) in hanging {
+        for (key, transaction, resolution) in hanging {
             if let Some(hosted) = self.replicas.partitions.get(key.topic, key.partition) {
-                self.end_transaction(cx, &hosted, &transaction, committed);
+                self.end_transaction(cx, &hosted, &transaction, resolution);
             }
         }
     }
@@ -347,7 +347,7 @@ impl HangingTransactions {
         cx: &mut Context<'_>,
         hosted: &Arc<HostedPartition>,
         transaction: &OpenTransaction,
-        committed: bool,
+        resolution: Resolution,
     ) {
         // A backup that lacks the marker may lack some of the records too.
         let restored = self
@@ -358,13 +358,17 @@ impl HangingTransactions {
         let is_restored = restored
             .iter()
             .any(|it| it == hosted.name.topic.as_str() || it == TRANSACTION_STATE);
-        let committed = committed && !is_restored;
+        let committed = resolution == Resolution::Commit && !is_restored;
+        let mut marker = transaction.marker(committed);
+        if resolution == Resolution::Fence {
+            marker.producer_epoch.0 = marker.producer_epoch.0.saturating_add(1);
+        }
         let mut ended = false;
         if hosted.name.topic.as_str() == CONSUMER_OFFSETS {
             let end = TransactionEnd {
                 producer: Producer {
-                    id: transaction.producer_id,
-                    epoch: transaction.producer_epoch,
+                    id: marker.producer_id,
+                    epoch: marker.producer_epoch,
                 },
                 is_epoch_bumped: false,
                 coordinator_epoch: transaction.coordinator_epoch,
@@ -385,7 +389,7 @@ impl HangingTransactions {
             ended = hosted.end_hanging_transaction(
                 cx.now,
                 transaction,
-                committed,
+                &marker,
                 &view,
                 &mut cx.effects,
             );

@@ -15,6 +15,7 @@ use replicas::runtime::sync::Mutex;
 use transaction_core::{LogPosition, Producer, Transactions};
 use types::{BrokerId, LeaderEpoch, Offset, PartitionIndex, ProducerEpoch, ProducerId};
 
+use super::verdict::Resolution;
 use super::{CoordinatorLeaders, HangingTransactions, coordinator_leaders, unfiltered};
 use crate::coordinator::Leadership;
 
@@ -109,9 +110,12 @@ impl HangingTransactions {
                     let answers = locked(&lookup).take_answers(coordinator, &response);
                     for (hosted, transaction, outcome) in answers {
                         match outcome {
-                            Some(committed) => {
-                                this.end_transaction(cx, &hosted, &transaction.open, committed)
-                            }
+                            Some(committed) => this.end_transaction(
+                                cx,
+                                &hosted,
+                                &transaction.open,
+                                Resolution::commit_if(committed),
+                            ),
                             None => hosted.release_producer(&transaction),
                         }
                     }

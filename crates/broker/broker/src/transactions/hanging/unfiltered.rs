@@ -9,7 +9,7 @@
 //!   `__transaction_state` partition that it searched. It also returns the outcomes of the
 //!   transactions that are in doubt.
 //! - `DescribeTransactions` returns [`UNFILTERED`] as the state of that id, and
-//!   [`COMMITTED_WITH_EPOCH_BUMP`] in place of `CompleteCommit` where that applies.
+//!   [`COMMITTED_WITH_EPOCH_BUMP`] or [`UNRECONCILED`] as the state of others where they apply.
 //!
 //! Kafka and earlier releases treat the name as an unknown state or id and confirm nothing.
 
@@ -17,7 +17,7 @@ use std::collections::BTreeSet;
 
 use codec::Text;
 use protocol::messages::list_transactions::ListTransactionsRequest;
-use transaction_core::{State, Transaction};
+use transaction_core::{State, Transaction, Transactions};
 use types::ProducerId;
 
 use crate::api::access::{Access, Operation, Resource};
@@ -29,9 +29,13 @@ pub(crate) const UNFILTERED: &str = "__highwater_unfiltered";
 /// `CompleteCommit` after a commit that bumped the producer epoch (`transaction.version=2`).
 pub(super) const COMMITTED_WITH_EPOCH_BUMP: &str = "CompleteCommitWithEpochBump";
 
+/// The coordinator may have lost records, and has not consulted the leaders yet.
+pub(super) const UNRECONCILED: &str = "Unreconciled";
+
 /// Returns the state name for an unfiltered description.
-pub(crate) fn state_name(transaction: &Transaction) -> &'static str {
+pub(crate) fn state_name(transactions: &Transactions, transaction: &Transaction) -> &'static str {
     match transaction.state {
+        _ if transactions.needs_reconciliation(transaction) => UNRECONCILED,
         State::CompleteCommit if transaction.client_version.bumps_epoch() => {
             COMMITTED_WITH_EPOCH_BUMP
         }

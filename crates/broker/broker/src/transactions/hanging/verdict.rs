@@ -3,7 +3,7 @@
 use protocol::messages::describe_transactions::TransactionState;
 use types::{PartitionIndex, ProducerEpoch, ProducerId};
 
-use super::unfiltered::COMMITTED_WITH_EPOCH_BUMP;
+use super::unfiltered::{COMMITTED_WITH_EPOCH_BUMP, UNRECONCILED};
 
 /// The state of one transactional id, as its coordinator reported it.
 pub(super) struct TransactionDescription {
@@ -28,10 +28,27 @@ pub(super) enum Verdict {
     /// The responses may be incomplete and prove nothing.
     Inconclusive,
     /// No coordinator will end it.
-    Hanging { committed: bool },
+    Hanging(Resolution),
 }
 
-const ABORT: Verdict = Verdict::Hanging { committed: false };
+/// How a leader ends a transaction by itself.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Resolution {
+    Commit,
+    Abort,
+    /// An abort that bumps the producer epoch, because no coordinator knows that epoch. If a log that
+    /// has it returns, its coordinator learns from this that the transaction must not commit.
+    Fence,
+}
+
+impl Resolution {
+    pub(super) fn commit_if(is_commit: bool) -> Self {
+        if is_commit { Self::Commit } else { Self::Abort }
+    }
+}
+
+const ABORT: Verdict = Verdict::Hanging(Resolution::Abort);
+const FENCE: Verdict = Verdict::Hanging(Resolution::Fence);
 
 impl Evidence {
     /// Returns the verdict on the transaction that a producer has open in a partition.
@@ -45,7 +62,7 @@ impl Evidence {
         let mut matching = descriptions.filter(|it| it.state.producer_id == producer_id.0);
         match (matching.next(), matching.next()) {
             (Some(description), None) => description.verdict(partition, epoch),
-            (None, _) if !self.may_omit_ids => ABORT,
+            (None, _) if !self.may_omit_ids => FENCE,
             // A producer id belongs to one transactional id, so two entries contradict each other.
             _ => Verdict::Inconclusive,
         }
@@ -55,11 +72,14 @@ impl Evidence {
 impl TransactionDescription {
     fn verdict(&self, (topic, partition): (&str, PartitionIndex), epoch: ProducerEpoch) -> Verdict {
         let state = &self.state;
+        if state.transaction_state == UNRECONCILED {
+            return Verdict::Inconclusive;
+        }
         // A coordinator commits an epoch before the producer learns it. If the coordinator has only
         // an older epoch, it has lost records in an unclean election and will never end this
         // transaction.
         if state.producer_epoch < epoch.0 {
-            return ABORT;
+            return FENCE;
         }
         match &*state.transaction_state {
             // The producer has begun a newer transaction. Abort the old one now, or the newer
@@ -75,9 +95,9 @@ impl TransactionDescription {
             // committed. It may refer to a later transaction in the same epoch or, after a producer
             // restart, in the next one.
             "Empty" | "CompleteAbort" | "CompleteCommit" | "Dead" => ABORT,
-            COMMITTED_WITH_EPOCH_BUMP => Verdict::Hanging {
-                committed: epoch.0.checked_add(1) == Some(state.producer_epoch),
-            },
+            COMMITTED_WITH_EPOCH_BUMP => Verdict::Hanging(Resolution::commit_if(
+                epoch.0.checked_add(1) == Some(state.producer_epoch),
+            )),
             _ => Verdict::Open,
         }
     }
@@ -119,8 +139,8 @@ mod tests {
 
     #[test]
     fn transaction_missing_from_filtered_response_is_not_aborted() {
-        for states in [&[][..], &[state("Ongoing", 4, &[])]] {
-            assert_eq!(verdict(true, states), ABORT);
+        for (states, expected) in [(&[][..], FENCE), (&[state("Ongoing", 4, &[])], ABORT)] {
+            assert_eq!(verdict(true, states), expected);
             assert_eq!(verdict(false, states), Verdict::Inconclusive);
         }
     }
@@ -132,9 +152,10 @@ mod tests {
             (state("Ongoing", 4, &[0]), ABORT),
             (state("Ongoing", 5, &[1]), ABORT),
             (state("PrepareCommit", 5, &[]), Verdict::Open),
-            (state("PrepareCommit", 3, &[1]), ABORT),
+            (state("PrepareCommit", 3, &[1]), FENCE),
+            (state(UNRECONCILED, 3, &[]), Verdict::Inconclusive),
             (state("CompleteAbort", 5, &[]), ABORT),
-            (state("CompleteCommit", 3, &[]), ABORT),
+            (state("CompleteCommit", 3, &[]), FENCE),
             (state("CompleteCommit", 6, &[]), ABORT),
         ] {
             for is_unfiltered in [false, true] {
@@ -154,7 +175,11 @@ mod tests {
             ("CompleteCommit", 5, false),
         ] {
             let actual = verdict(true, &[state(name, epoch, &[])]);
-            assert_eq!(actual, Verdict::Hanging { committed }, "{name} {epoch}");
+            assert_eq!(
+                actual,
+                Verdict::Hanging(Resolution::commit_if(committed)),
+                "{name} {epoch}"
+            );
         }
     }
 

@@ -1,12 +1,13 @@
 //! Writes the files of a running member again if they were removed or shortened.
 //!
 //! The controller has the result of all committed records in memory, and the log has the others.
-//! If the same command has run on all voters, these are the last copies.
+//! If the same command has run on all voters, these are the last copies. Until they are
+//! written, the member therefore neither leads nor exits.
 
 use std::time::Duration;
 
 use environment::Job as _;
-use metadata::Record;
+use metadata::{Image, Record};
 use partition_log::LogError;
 use quorum_core::LogPosition;
 use types::{Instant, Now, Offset, Timestamp};
@@ -18,7 +19,7 @@ use crate::embedded::{Embedded, EmbeddedError};
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
 impl MetadataLog {
-    fn has_lost_files(&self) -> bool {
+    pub(crate) fn has_lost_files(&self) -> bool {
         self.has_lost_segments
             || self.log.lacks_segment_files()
             || self.checkpoints.is_latest_lost(&*self.disk)
@@ -71,45 +72,63 @@ impl MetadataLog {
 }
 
 impl Embedded {
-    /// Returns whether [`Self::rewrite_files`] is needed. Checks only once a second, unless this is
-    /// the last call before the process exits.
-    pub fn has_lost_files(&mut self, now: Instant, is_last_call: bool) -> bool {
-        if !is_last_call
-            && (self.failed || self.pending_snapshot.is_some() || now < self.next_file_check)
-        {
+    /// Returns whether [`Self::rewrite_files`] must be called now. Checks only once a second, unless
+    /// an append or an exit is imminent.
+    pub fn has_lost_files(&mut self, now: Instant, is_urgent: bool) -> bool {
+        let is_due = match self.is_rewrite_pending {
+            true => self.next_file_check <= now,
+            false => is_urgent || self.next_file_check <= now && !self.failed,
+        };
+        if !is_due {
             return false;
         }
         self.next_file_check = now + CHECK_INTERVAL;
-        self.log.has_lost_files()
+        self.is_rewrite_pending = self.log.has_lost_files();
+        self.is_rewrite_pending && self.pending_snapshot.is_none()
     }
 
-    /// Writes all files again (blocking). `records` are the result of the log up to `last`.
+    /// Returns whether the process must keep running because lost files are not written yet. The
+    /// member then does nothing else.
+    pub fn defer_exit(&mut self) -> bool {
+        self.failed |= self.is_rewrite_pending;
+        self.is_rewrite_pending
+    }
+
+    /// Writes all files again (blocking). `image` is the result of the log up to `last`.
     pub fn rewrite_files(
         &mut self,
         now: Now,
         last: LogPosition,
         written_at: Timestamp,
-        records: &mut dyn Iterator<Item = Record>,
+        image: &Image,
         effects: &mut Effects,
     ) {
         let snapshot = LogPosition {
             offset: last.offset.next(),
             ..last
         };
-        if !self.log.continues_at(snapshot.offset) {
+        self.is_rewrite_pending = false;
+        if image.open_transaction().is_some() || !self.log.continues_at(snapshot.offset) {
             return;
         }
         tracing::error!(name: "metadata files are missing",
             "files in {} were removed or shortened: writing them again from memory",
             self.settings.directory.display());
-        let rewritten = match self
-            .log
-            .rewrite_snapshot(snapshot, written_at, records, now)
-        {
+        let rewritten = match self.log.rewrite_snapshot(
+            snapshot,
+            written_at,
+            &mut image.records(),
+            now,
+        ) {
             Err(error) if !error.is_disk_failure() => {
-                return tracing::error!(
-                    "{error}. Trying again: do not stop this controller meanwhile"
+                tracing::error!(
+                    "{error}. This controller has its metadata only in memory, and does not lead \
+                     until it is written: free some space, and do not stop it"
                 );
+                self.is_rewrite_pending = true;
+                let mut actions = Vec::new();
+                self.quorum.resign(now.instant, &mut actions);
+                return self.execute_actions(now, actions, effects);
             }
             written => written.and_then(|()| self.log.rewrite_segments(snapshot.offset, now)),
         };

@@ -22,8 +22,8 @@ impl MetadataLog {
         now: Now,
     ) -> Result<Vec<Record>, EmbeddedError> {
         let disk = Arc::clone(&self.disk);
-        let records = self.checkpoints.finish_fetched_snapshot(&disk, snapshot)?;
-        self.voters = VoterHistory::of_snapshot(self.checkpoints.voters(&*disk)?);
+        let (records, voters) = self.checkpoints.finish_fetched_snapshot(&disk, snapshot)?;
+        self.voters = VoterHistory::of_snapshot(voters);
         self.log.truncate_fully_and_start_at(snapshot.offset, now)?;
         self.removal_due = now.instant;
         self.end_offset = snapshot.offset;
@@ -42,7 +42,7 @@ impl MetadataLog {
         let Some(latest) = self.checkpoints.latest() else {
             return Ok(None);
         };
-        let Err(error) = self.checkpoints.read(&*self.disk, latest) else {
+        let Err(error) = self.checkpoints.verify(&*self.disk, latest) else {
             return Ok(None);
         };
         match error.kind() {

@@ -11,13 +11,24 @@ pub mod request {
     pub struct DescribeProducersRequest {
         /// `Topics`, array of TopicRequest, versions 0+.
         pub topics: Vec<TopicRequest>,
+        /// `ProducerIds`, array of int64, versions 0+, tag 18519.
+        pub producer_ids: Vec<i64>,
     }
 
     impl Struct for DescribeProducersRequest {
         fn read(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
             let mut value = Self::default();
             value.topics = reader.structs("DescribeProducersRequest.Topics", true, 3, version)?;
-            reader.skip_tags("DescribeProducersRequest")?;
+            let mut tags = reader.tags("DescribeProducersRequest")?;
+            while let Some(tag) = tags.next(reader)? {
+                match tag {
+                    18519 => {
+                        value.producer_ids =
+                            reader.values("DescribeProducersRequest.ProducerIds", true)?
+                    }
+                    _ => tags.skip(reader)?,
+                }
+            }
             Ok(value)
         }
 
@@ -28,7 +39,17 @@ pub mod request {
                 &self.topics,
                 version,
             )?;
-            writer.empty_tags();
+            let count = writer.begin_tags();
+            if !self.producer_ids.is_empty() {
+                let start = writer.begin_tag(&count, 18519);
+                writer.values(
+                    "DescribeProducersRequest.ProducerIds",
+                    true,
+                    &self.producer_ids,
+                )?;
+                writer.end_tag(start);
+            }
+
             Ok(())
         }
     }
@@ -183,6 +204,8 @@ pub mod response {
         pub last_timestamp: i64,
         /// `CoordinatorEpoch`, int32, versions 0+.
         pub coordinator_epoch: i32,
+        /// `HasCommittedPreviousEpoch`, bool, versions 0+, tag 18519.
+        pub has_committed_previous_epoch: bool,
         /// `CurrentTxnStartOffset`, int64, versions 0+, default -1.
         pub current_txn_start_offset: i64,
     }
@@ -195,6 +218,7 @@ pub mod response {
                 last_sequence: -1,
                 last_timestamp: -1,
                 coordinator_epoch: 0,
+                has_committed_previous_epoch: false,
                 current_txn_start_offset: -1,
             }
         }
@@ -209,7 +233,16 @@ pub mod response {
             value.last_timestamp = reader.i64("ProducerState.LastTimestamp")?;
             value.coordinator_epoch = reader.i32("ProducerState.CoordinatorEpoch")?;
             value.current_txn_start_offset = reader.i64("ProducerState.CurrentTxnStartOffset")?;
-            reader.skip_tags("ProducerState")?;
+            let mut tags = reader.tags("ProducerState")?;
+            while let Some(tag) = tags.next(reader)? {
+                match tag {
+                    18519 => {
+                        value.has_committed_previous_epoch =
+                            reader.bool("ProducerState.HasCommittedPreviousEpoch")?
+                    }
+                    _ => tags.skip(reader)?,
+                }
+            }
             Ok(value)
         }
 
@@ -220,7 +253,13 @@ pub mod response {
             writer.i64(self.last_timestamp);
             writer.i32(self.coordinator_epoch);
             writer.i64(self.current_txn_start_offset);
-            writer.empty_tags();
+            let count = writer.begin_tags();
+            if self.has_committed_previous_epoch {
+                let start = writer.begin_tag(&count, 18519);
+                writer.bool(self.has_committed_previous_epoch);
+                writer.end_tag(start);
+            }
+
             Ok(())
         }
     }

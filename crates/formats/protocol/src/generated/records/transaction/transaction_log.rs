@@ -63,6 +63,8 @@ pub mod value {
         pub markers: Vec<StoredMarker>,
         /// `BranchEpoch`, int32, versions 1+, tag 18520, default 0.
         pub branch_epoch: i32,
+        /// `ReconciledEpoch`, int32, versions 1+, tag 18521, default 0.
+        pub reconciled_epoch: i32,
         /// `ClientTransactionVersion`, int16, versions 1+, tag 2, default 0.
         pub client_transaction_version: i16,
     }
@@ -82,6 +84,7 @@ pub mod value {
                 transaction_start_timestamp_ms: 0,
                 markers: Default::default(),
                 branch_epoch: 0,
+                reconciled_epoch: 0,
                 client_transaction_version: 0,
             }
         }
@@ -129,6 +132,10 @@ pub mod value {
                         18520 => {
                             value.branch_epoch = reader.i32("TransactionLogValue.BranchEpoch")?
                         }
+                        18521 => {
+                            value.reconciled_epoch =
+                                reader.i32("TransactionLogValue.ReconciledEpoch")?
+                        }
                         2 => {
                             value.client_transaction_version =
                                 reader.i16("TransactionLogValue.ClientTransactionVersion")?
@@ -169,6 +176,9 @@ pub mod value {
             if !(version >= 1) && self.branch_epoch != 0 {
                 return not_in_version("TransactionLogValue.BranchEpoch", version);
             }
+            if !(version >= 1) && self.reconciled_epoch != 0 {
+                return not_in_version("TransactionLogValue.ReconciledEpoch", version);
+            }
             if !(version >= 1) && self.client_transaction_version != 0 {
                 return not_in_version("TransactionLogValue.ClientTransactionVersion", version);
             }
@@ -202,6 +212,11 @@ pub mod value {
                 if self.branch_epoch != 0 {
                     let start = writer.begin_tag(&count, 18520);
                     writer.i32(self.branch_epoch);
+                    writer.end_tag(start);
+                }
+                if self.reconciled_epoch != 0 {
+                    let start = writer.begin_tag(&count, 18521);
+                    writer.i32(self.reconciled_epoch);
                     writer.end_tag(start);
                 }
             }

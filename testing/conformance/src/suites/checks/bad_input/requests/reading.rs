@@ -36,6 +36,7 @@ pub(super) fn run_cases(recorder: &mut Recorder) -> Result<(), Failure> {
             partition_indexes: vec![partition],
         };
         let request = DescribeProducersRequest {
+            producer_ids: Vec::new(),
             topics: vec![topic],
         };
         recorder.record(case, 0, &request)?;

@@ -1,0 +1,205 @@
+//! Looks up producers at the leaders of all partitions, for coordinators that may have lost records.
+//!
+//! One lookup runs at a time, and serves all local coordinators that were waiting for it.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use codec::Text;
+use metadata::Image;
+use metadata::internal_topics::{SHARE_GROUP_STATE, TRANSACTION_STATE};
+use protocol::messages::describe_producers::{
+    DescribeProducersRequest, DescribeProducersResponse, TopicRequest,
+};
+use replicas::locked;
+use replicas::runtime::calls::{CallIds, Calls, LANE_TRANSACTIONS};
+use replicas::runtime::context::Context;
+use replicas::runtime::shared::Shared;
+use replicas::runtime::sync::Mutex;
+use transaction_core::{ProducerReport, ProducerReports};
+use types::{BrokerId, PartitionIndex, ProducerEpoch, ProducerId, TopicName, TopicPartition};
+
+use super::TransactionCoordinator;
+use crate::api::access::Topics;
+use crate::coordinator::Leadership;
+
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// A coordinator and the producers that it needs.
+pub(super) type Query = (Leadership, Vec<ProducerId>);
+
+pub(crate) struct ProducerLookups {
+    shared: Arc<Shared>,
+    txn_coordinator: Arc<TransactionCoordinator>,
+    pub(crate) calls: Calls<Self>,
+    /// A leaf lock.
+    state: Mutex<State>,
+}
+
+#[derive(Default)]
+struct State {
+    queued: Vec<Query>,
+    running: Option<Lookup>,
+}
+
+struct Lookup {
+    coordinators: Vec<Leadership>,
+    by_producer: BTreeMap<ProducerId, Vec<ProducerReport>>,
+    missing_partitions: BTreeSet<TopicPartition>,
+    pending_responses: usize,
+}
+
+impl ProducerLookups {
+    pub(crate) fn new(
+        shared: &Arc<Shared>,
+        txn_coordinator: &Arc<TransactionCoordinator>,
+        calls: &CallIds,
+    ) -> Self {
+        Self {
+            shared: Arc::clone(shared),
+            txn_coordinator: Arc::clone(txn_coordinator),
+            calls: Calls::new(calls.clone(), Arc::clone(shared)),
+            state: Mutex::default(),
+        }
+    }
+
+    pub(super) fn submit(&self, cx: &mut Context<'_>, queries: Vec<Query>) {
+        if !queries.is_empty() {
+            locked(&self.state).queued.extend(queries);
+            self.start_next(cx);
+        }
+    }
+
+    fn start_next(&self, cx: &mut Context<'_>) {
+        let mut state = locked(&self.state);
+        if state.running.is_some() || state.queued.is_empty() {
+            return;
+        }
+        let image = self.shared.image.load_full();
+        let (coordinators, producers): (_, Vec<_>) = state.queued.drain(..).unzip();
+        let producers = producers.concat();
+        let by_leader = partitions_by_leader(&image);
+        state.running = Some(Lookup {
+            coordinators,
+            by_producer: producers.iter().map(|id| (*id, Vec::new())).collect(),
+            missing_partitions: by_leader.values().flatten().cloned().collect(),
+            // The last step of this function counts as one.
+            pending_responses: by_leader.len() + 1,
+        });
+        drop(state);
+        for (leader, partitions) in by_leader {
+            match self
+                .shared
+                .broker_target(&image, leader, LANE_TRANSACTIONS, REQUEST_TIMEOUT)
+            {
+                Some(target) => {
+                    let request = build_request(&partitions, &producers);
+                    self.calls.send(cx, target, request, |this, cx, response| {
+                        this.on_response(cx, response.ok())
+                    });
+                }
+                None => self.on_response(cx, None),
+            }
+        }
+        self.on_response(cx, None);
+    }
+
+    fn on_response(&self, cx: &mut Context<'_>, response: Option<DescribeProducersResponse>) {
+        let image = self.shared.image.load_full();
+        let finished = locked(&self.state).running.take_if(|lookup| {
+            lookup.add(&image, response.unwrap_or_default());
+            lookup.pending_responses == 0
+        });
+        let Some(mut lookup) = finished else { return };
+        let reports = ProducerReports {
+            by_producer: lookup.by_producer,
+            missing_partition: lookup.missing_partitions.pop_first(),
+        };
+        let mut reconciled = 0;
+        for leadership in lookup.coordinators {
+            self.txn_coordinator
+                .write_in_epoch(cx, leadership, |transactions, step| {
+                    reconciled += transactions.reconcile(&reports, step);
+                });
+        }
+        if let Some(partition) = reports.missing_partition.filter(|_| reconciled > 0) {
+            tracing::warn!(
+                transactional_ids = reconciled,
+                "__transaction_state may have lost records, and no leader has reported the open \
+                 transactions of {partition}: continuing without them"
+            );
+        }
+        self.start_next(cx);
+    }
+}
+
+impl Lookup {
+    fn add(&mut self, image: &Image, response: DescribeProducersResponse) {
+        self.pending_responses -= 1;
+        for topic in response.topics {
+            let Ok(name) = TopicName::new(&topic.name) else {
+                continue;
+            };
+            for result in topic.partitions.iter().filter(|it| it.error_code == 0) {
+                let partition = TopicPartition {
+                    topic: name.clone(),
+                    partition: PartitionIndex(result.partition_index),
+                };
+                self.missing_partitions.remove(&partition);
+                // Kafka and earlier releases return all producers.
+                for producer in &result.active_producers {
+                    let id = ProducerId(producer.producer_id);
+                    if let Some(reports) = self.by_producer.get_mut(&id)
+                        && let Ok(epoch) = i16::try_from(producer.producer_epoch)
+                    {
+                        reports.push(ProducerReport {
+                            partition: partition.clone(),
+                            epoch: ProducerEpoch(epoch),
+                            has_open_transaction: producer.current_txn_start_offset >= 0,
+                            // A backup that lacks the marker may lack some of the records too.
+                            has_committed_previous_epoch: producer.has_committed_previous_epoch
+                                && image.topics_restored_since(id).is_empty(),
+                        });
+                    }
+                }
+            }
+        }
+    }
+}
+
+/// Returns the partitions that transactions can write to, ordered by topic.
+fn partitions_by_leader(image: &Image) -> BTreeMap<BrokerId, Vec<TopicPartition>> {
+    let mut by_leader = BTreeMap::<_, Vec<_>>::new();
+    let topics = Topics::new(image).all();
+    for topic in
+        topics.filter(|it| ![TRANSACTION_STATE, SHARE_GROUP_STATE].contains(&it.name.as_str()))
+    {
+        for (index, registration) in topic.partitions.iter() {
+            by_leader
+                .entry(registration.leader)
+                .or_default()
+                .push(TopicPartition {
+                    topic: topic.name.clone(),
+                    partition: *index,
+                });
+        }
+    }
+    by_leader
+}
+
+fn build_request(
+    partitions: &[TopicPartition],
+    producers: &[ProducerId],
+) -> DescribeProducersRequest {
+    let topics = partitions
+        .chunk_by(|a, b| a.topic == b.topic)
+        .map(|topic| TopicRequest {
+            name: Text::from(topic[0].topic.as_str()),
+            partition_indexes: topic.iter().map(|it| it.partition.0).collect(),
+        });
+    DescribeProducersRequest {
+        topics: topics.collect(),
+        producer_ids: producers.iter().map(|it| it.0).collect(),
+    }
+}

@@ -1,0 +1,156 @@
+//! Transactions stay atomic if their coordinator loses records.
+
+use environment_sim::Crash;
+use protocol::ErrorCode;
+use protocol::messages::add_partitions_to_txn::{
+    AddPartitionsToTxnRequest, AddPartitionsToTxnTopic,
+};
+use scenarios::{Fixture, TxnResult, end_txn_request, fetch_request};
+
+use crate::ledger::{recover, setups, start_ledger};
+use crate::restored_transactions::{begin, produce_request};
+
+const COORDINATOR: usize = 1;
+/// Each topic with the member that leads it. The first also names the transactional ID.
+const TOPICS: [(&str, usize); 2] = [("debits", 2), ("credits", 3)];
+const TRANSACTIONAL_ID: &str = TOPICS[0].0;
+
+struct Producer {
+    id_and_epoch: (i64, i16),
+    sequence: i32,
+    bumps_epoch: bool,
+}
+
+fn start(bumps_epoch: bool) -> (Fixture, Producer) {
+    let mut fixture = start_ledger(
+        1,
+        setups().next().expect("a setup"),
+        "transaction.state.log.min.isr=1\n",
+    );
+    fixture.create_assigned_topic("__transaction_state", &[&[2]], &[]);
+    fixture.create_assigned_topic("debits", &[&[3]], &[]);
+    fixture.create_assigned_topic("credits", &[&[4]], &[]);
+    let id_and_epoch = (begin(&mut fixture, TRANSACTIONAL_ID), 0);
+    (
+        fixture,
+        Producer {
+            id_and_epoch,
+            sequence: 0,
+            bumps_epoch,
+        },
+    )
+}
+
+impl Producer {
+    fn send(&self, fixture: &mut Fixture, (topic, leader): (&str, usize)) {
+        let add = AddPartitionsToTxnRequest {
+            v3_and_below_transactional_id: TRANSACTIONAL_ID.into(),
+            v3_and_below_producer_id: self.id_and_epoch.0,
+            v3_and_below_producer_epoch: self.id_and_epoch.1,
+            v3_and_below_topics: vec![AddPartitionsToTxnTopic {
+                name: topic.into(),
+                partitions: vec![0],
+            }],
+            ..AddPartitionsToTxnRequest::default()
+        };
+        fixture.send_to(COORDINATOR, 3, &add);
+        let mut request = produce_request(topic, self.id_and_epoch, self.sequence);
+        request.transactional_id = Some(TRANSACTIONAL_ID.into());
+        assert_eq!(fixture.produce_to(leader, &request).error_code, 0);
+    }
+
+    fn end(&mut self, fixture: &mut Fixture, result: TxnResult) -> i16 {
+        let request = end_txn_request(TRANSACTIONAL_ID, self.id_and_epoch, result);
+        let response = fixture.send_to(COORDINATOR, if self.bumps_epoch { 5 } else { 3 }, &request);
+        match self.bumps_epoch {
+            true => self.id_and_epoch.1 = response.producer_epoch,
+            false => self.sequence += 1,
+        }
+        fixture.run_for_secs(1);
+        response.error_code
+    }
+}
+
+/// Checks that all topics have no open transaction, and the same aborted ones.
+fn assert_ended(fixture: &mut Fixture, aborted_offsets: &[i64]) {
+    for (topic, leader) in TOPICS {
+        let mut request = fetch_request(topic, 0, 0);
+        request.isolation_level = 1;
+        let response = fixture.fetch_from(leader, &request);
+        assert_eq!(
+            response.last_stable_offset, response.high_watermark,
+            "{topic}"
+        );
+        let aborted = response.aborted_transactions.iter().flatten();
+        assert_eq!(
+            Vec::from_iter(aborted.map(|it| it.first_offset)),
+            aborted_offsets,
+            "{topic}"
+        );
+    }
+}
+
+#[test]
+fn producer_continues_after_coordinator_returns_to_any_earlier_step() {
+    for (bumps_epoch, restored_at) in (0..6).flat_map(|it| [(false, it), (true, it)]) {
+        for copied_at in 0..=restored_at {
+            println!("epoch bump: {bumps_epoch}, from step {restored_at} to {copied_at}");
+            let (ref mut fixture, mut producer) = start(bumps_epoch);
+            let mut copies = Vec::new();
+            for step in 0..6 {
+                copies.push(fixture.disk(COORDINATOR).copy());
+                if step == restored_at {
+                    fixture.cluster.crash(COORDINATOR, Crash::Process);
+                    fixture.disk(COORDINATOR).restore(&copies[copied_at]);
+                    recover(fixture);
+                    fixture.run_for_secs(5);
+                }
+                match step {
+                    2 => assert_eq!(producer.end(fixture, TxnResult::Abort), 0),
+                    5 => assert_eq!(producer.end(fixture, TxnResult::Commit), 0),
+                    _ => producer.send(fixture, TOPICS[step % 3]),
+                }
+            }
+            assert_ended(fixture, &[0]);
+        }
+    }
+}
+
+#[test]
+fn lost_commit_reaches_partition_that_was_offline() {
+    let (ref mut fixture, mut producer) = start(true);
+    for topic in TOPICS {
+        producer.send(fixture, topic);
+    }
+    let copy = fixture.disk(COORDINATOR).copy();
+    fixture.stop_node(TOPICS[1].1);
+    assert_eq!(producer.end(fixture, TxnResult::Commit), 0);
+    fixture.cluster.crash(COORDINATOR, Crash::Process);
+    fixture.disk(COORDINATOR).restore(&copy);
+    recover(fixture);
+    fixture.run_for_secs(10);
+    assert_ended(fixture, &[]);
+}
+
+#[test]
+fn commit_after_missing_volume_fails_only_if_partitions_have_aborted() {
+    for (seconds, error, aborted) in [
+        (5, ErrorCode::None, &[][..]),
+        (60, ErrorCode::ProducerFenced, &[0]),
+    ] {
+        let (ref mut fixture, mut producer) = start(false);
+        for topic in TOPICS {
+            producer.send(fixture, topic);
+        }
+        for directory in ["/unmounted", "/data"] {
+            fixture.stop_node(COORDINATOR);
+            fixture
+                .cluster
+                .configure(COORDINATOR, &format!("log.dirs={directory}"));
+            recover(fixture);
+            fixture.run_for_secs(seconds);
+        }
+        assert_eq!(producer.end(fixture, TxnResult::Commit), error.code());
+        assert_ended(fixture, aborted);
+    }
+}
