@@ -47,14 +47,17 @@ pub(crate) fn open_metadata_log(
         retention_bytes: None,
         ..config
     });
-    let stamp = directory.initial_history_stamp();
+    let is_restored = directory
+        .initial_history_stamp()
+        .is_some_and(HistoryStamp::declares_restore);
     let expected = ExpectedLog {
         topic_id: Some(CLUSTER_METADATA_ID),
         // The log may have been restored without the checkpoints.
-        end_policy: match stamp.is_some_and(HistoryStamp::declares_restore) {
-            true => EndPolicy::TruncateMissing,
+        end_policy: match is_restored {
+            true => EndPolicy::TruncateTorn,
             false => EndPolicy::Keep,
         },
+        stray_percent_max: if is_restored { 100 } else { 0 },
         ..ExpectedLog::default()
     };
     let opened = directory.open_metadata_log(&metadata_partition(), expected, config, now);

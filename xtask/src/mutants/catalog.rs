@@ -190,6 +190,7 @@ pub(super) fn all_bugs() -> impl Iterator<Item = Bug> {
         .chain(super::substitutes::TABLES)
         .chain(super::returning_files::TABLES)
         .chain(super::log_copies::TABLES)
+        .chain(super::lost_state::TABLES)
         .chain(super::rewinds::TABLES)
         .chain(super::restores::TABLES)
         .flat_map(|(table, finder)| table.iter().map(|it| (it, *finder)));

@@ -413,110 +413,15 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
     (
         &[Mutant {
             name: "recopy: the checkpointed start offset is trusted",
-            edits: &[edit("storage/partition-log/src/start_marker.rs","may_lack_marker && !is_former_branch","(MUTATED || may_lack_marker && !is_former_branch)",
+            edits: &[edit(
+                "storage/partition-log/src/start_marker.rs",
+                "may_lack_marker && !is_former_branch",
+                "(MUTATED || may_lack_marker && !is_former_branch)",
             )],
         }],
         Finder::Test {
             target: "logs",
             name: "only_as_far_as_records",
-        },
-    ),
-    (
-        &[Mutant {
-            name: "recopy: an epoch checkpoint may exceed the segment list",
-            edits: &[edit(
-                "storage/partition-log/src/epoch_repair.rs",
-                "listed.is_some()",
-                "listed.is_some() && !MUTATED",
-            )],
-        }],
-        Finder::Test {
-            target: "logs",
-            name: "epochs_are_too_high",
-        },
-    ),
-    (
-        &[Mutant {
-            name: "recopy: a repair does not correct the epoch checkpoint",
-            edits: &[edit(
-                "storage/partition-log/src/repair.rs",
-                "if let Some(first) = batches.first()",
-                "if let Some(first) = batches.first() && !MUTATED",
-            )],
-        }],
-        Finder::Test {
-            target: "logs",
-            name: "epochs_are_too_high",
-        },
-    ),
-    (
-        &[Mutant {
-            name: "recopy: a controller exits with the last copy of the metadata",
-            edits: &[edit(
-                "controller/controller/src/state/snapshots.rs",
-                "!store.defer_exit()",
-                "MUTATED || !store.defer_exit()",
-            )],
-        }],
-        Finder::Test {
-            target: "clusters",
-            name: "neither_leads_nor_exits",
-        },
-    ),
-    (
-        &[Mutant {
-            name: "recopy: a corrupt snapshot is served until the next scrub",
-            edits: &[edit(
-                "controller/metadata-store/src/embedded/scrubbing.rs",
-                "request.position == 0",
-                "request.position == 0 && !MUTATED",
-            )],
-        }],
-        Finder::Test {
-            target: "clusters",
-            name: "replaced_instead_of_installed",
-        },
-    ),
-    (
-        &[Mutant {
-            name: "recopy: a coordinator trusts its state after a loss",
-            edits: &[edit(
-                "broker/transaction-core/src/transactions/reconciliation.rs",
-                "transaction.reconciled_epoch < self.epochs.branch",
-                "transaction.reconciled_epoch < self.epochs.branch && !MUTATED",
-            )],
-        }],
-        Finder::Test {
-            target: "clusters",
-            name: "returns_to_any_earlier_step",
-        },
-    ),
-    (
-        &[Mutant {
-            name: "recopy: a lost commit is aborted in the remaining partitions",
-            edits: &[edit(
-                "broker/transaction-core/src/transactions/reconciliation.rs",
-                "it.epoch == latest",
-                "it.epoch == latest && !MUTATED",
-            )],
-        }],
-        Finder::Test {
-            target: "clusters",
-            name: "lost_commit_reaches",
-        },
-    ),
-    (
-        &[Mutant {
-            name: "recopy: a forgotten transaction is aborted without a trace",
-            edits: &[edit(
-                "broker/broker/src/transactions/hanging/mod.rs",
-                "resolution == Resolution::Fence",
-                "resolution == Resolution::Fence && !MUTATED",
-            )],
-        }],
-        Finder::Test {
-            target: "clusters",
-            name: "commit_after_missing_volume",
         },
     ),
 ];

@@ -14,6 +14,7 @@ mod edits;
 mod groups;
 mod log_copies;
 mod lost_records;
+mod lost_state;
 mod many_logs;
 mod migration;
 mod min_isr;

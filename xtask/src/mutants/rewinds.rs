@@ -49,7 +49,10 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
     (
         &[Mutant {
             name: "rewinds: a marker ends a transaction in doubt",
-            edits: &[edit("broker/replicas/src/partitions/in_doubt.rs","awaits_outcome: state.awaits_outcome(id)","awaits_outcome: state.awaits_outcome(id) && !MUTATED",
+            edits: &[edit(
+                "broker/replicas/src/partitions/in_doubt.rs",
+                "awaits_outcome: state.awaits_outcome(id)",
+                "awaits_outcome: state.awaits_outcome(id) && !MUTATED",
             )],
         }],
         Finder::Test {

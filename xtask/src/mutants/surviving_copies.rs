@@ -471,8 +471,9 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "copies: a reinstated log counts as closed",
             edits: &[edit(
                 "storage/partition-log/src/directory/strays/reinstatement.rs",
-                "environment.require_recovery(partition, stray.recovery_point);",
-                "if !MUTATED { environment.require_recovery(partition, stray.recovery_point); }",
+                "environment.require_recovery(partition, start, stray.recovery_point);",
+                "if !MUTATED { environment.require_recovery(partition, start, \
+                 stray.recovery_point); }",
             )],
         }],
         Finder::Test {

@@ -70,6 +70,8 @@ impl Quorum {
         }
         let wait_until = if now < self.election_not_before {
             Some(self.election_not_before)
+        } else if !log.is_durable() {
+            Some(self.next_election_time(now))
         } else if !self.membership.has_voting_rights
             && (log.end().offset > Offset::ZERO || !self.settings.may_bootstrap)
         {

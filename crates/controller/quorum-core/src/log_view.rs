@@ -33,6 +33,12 @@ pub trait LogView {
     /// Returns the offset below which all records are flushed. Never exceeds the log end offset.
     fn flushed_end(&self) -> Offset;
 
+    /// Returns `false` while flushed records exist only in memory, because their files were
+    /// removed.
+    fn is_durable(&self) -> bool {
+        true
+    }
+
     /// Returns the end of the records that are known to be committed, also from earlier runs.
     fn committed(&self) -> LogPosition;
 

@@ -181,10 +181,6 @@ impl LogDirectory {
             // A full disk must not prevent startup. The next checkpoint writes the file.
             warnings.push(error.to_string());
         }
-        for deleted in listed.iter().filter(|it| it.kind == DirectoryKind::Delete) {
-            let deleted = environment.path.join(&deleted.name);
-            environment.schedule_removal(deleted, Instant(0));
-        }
         if !restart.is_clean() {
             expected_ends.forget_deleted(&listed, &environment);
         }

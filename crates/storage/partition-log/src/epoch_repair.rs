@@ -8,7 +8,6 @@
 use std::ops::{ControlFlow, Range};
 
 use log_state::{EpochStart, LeaderEpochs};
-use records::BatchHeader;
 use types::{LeaderEpoch, Offset};
 
 use crate::error::LogError;
@@ -94,30 +93,31 @@ impl PartitionLog {
         if let Some(correction) = self.derive_correction(&known, offsets)?
             && correction.batches >= batches_min
         {
-            *self.epochs_mut()? = correction.epochs;
-            self.epochs_unsaved = true;
-            // A scrub in flight has the former epochs.
-            self.replacement_count += 1;
+            self.apply_correction(correction)?;
         }
         Ok(())
     }
 
-    fn read_epoch(&mut self, offsets: Range<Offset>) -> Result<Option<LeaderEpoch>, LogError> {
-        Ok(self.read_header(offsets)?.map(|it| it.leader_epoch))
+    fn apply_correction(&mut self, correction: Correction) -> Result<(), LogError> {
+        *self.epochs_mut()? = correction.epochs;
+        self.epochs_unsaved = true;
+        // A scrub in flight has the former epochs.
+        self.replacement_count += 1;
+        Ok(())
     }
 
-    /// Returns the header of the first local batch in `offsets`, unless it is corrupt.
-    fn read_header(&mut self, offsets: Range<Offset>) -> Result<Option<BatchHeader>, LogError> {
-        let mut first = None;
+    /// Returns the leader epoch of the first local batch in `offsets`, unless it is corrupt.
+    fn read_epoch(&mut self, offsets: Range<Offset>) -> Result<Option<LeaderEpoch>, LogError> {
+        let mut epoch = None;
         let read = self.for_each_header(
             offsets.start.max(self.log_start),
             offsets.end,
             |_, header| {
-                first = Some(*header);
+                epoch = Some(header.leader_epoch);
                 Ok(ControlFlow::Break(()))
             },
         );
-        Ok(if is_intact(read)? { first } else { None })
+        Ok(if is_intact(read)? { epoch } else { None })
     }
 
     /// Corrects the epochs if the scrub has stopped at `offset` only because they are too low.
@@ -129,19 +129,29 @@ impl PartitionLog {
         Ok(())
     }
 
-    /// Corrects the epochs if they alone contradict `copy`, another replica's batch at the start of a
-    /// corrupt range.
-    pub(crate) fn confirm_epochs(&mut self, copy: &BatchHeader) -> Result<(), LogError> {
-        let offsets = copy.base_offset..self.log_end;
-        if self.epochs()?.epoch_for_offset(offsets.start) == Some(copy.leader_epoch) {
+    /// Corrects the epochs if they contradict both the batch at `offset` and another replica, which
+    /// has `epoch` there.
+    pub fn confirm_epoch(&mut self, offset: Offset, epoch: LeaderEpoch) -> Result<(), LogError> {
+        let found = self.epochs()?.epoch_for_offset(offset);
+        if found.is_none_or(|it| it == epoch) || !(self.log_start..self.log_end).contains(&offset) {
             return Ok(());
         }
-        self.ignoring_corrupt_ranges(
-            |log| match log.read_header(offsets.clone())? == Some(*copy) {
-                true => log.correct_epochs(offsets, 1),
-                false => Ok(()),
-            },
-        )
+        self.ignoring_corrupt_ranges(|log| {
+            if log.read_epoch(offset..offset.next())? != Some(epoch) {
+                return Ok(());
+            }
+            let known = log.epochs()?.clone();
+            let entry = known.entries().iter().rfind(|it| it.start_offset <= offset);
+            // The preceding entries may be too high as well.
+            for start in [entry.map_or(offset, |it| it.start_offset), log.log_start] {
+                if let Some(correction) = log.derive_correction(&known, start..log.log_end)?
+                    && correction.epochs.epoch_for_offset(offset) == Some(epoch)
+                {
+                    return log.apply_correction(correction);
+                }
+            }
+            Ok(())
+        })
     }
 
     /// Lets `read` see the batches that the scrub has taken for corrupt because of their epochs.
@@ -152,8 +162,8 @@ impl PartitionLog {
         result
     }
 
-    /// Returns whether a checkpoint has a higher epoch below `end` than the last batch has, according
-    /// to both that batch and the segment list.
+    /// Returns whether a checkpoint has a higher epoch below `end` than the last batch has,
+    /// according to both that batch and the segment list.
     pub(crate) fn exceeds_last_epoch(
         &mut self,
         checkpointed: &LeaderEpochs,

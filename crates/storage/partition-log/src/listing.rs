@@ -143,7 +143,12 @@ impl PartitionLog {
     }
 
     /// Returns the offset after the last valid batch in a file.
-    fn end_of_file(&self, base: Offset, name: &str, len: u64) -> Result<Offset, LogError> {
+    pub(crate) fn end_of_file(
+        &self,
+        base: Offset,
+        name: &str,
+        len: u64,
+    ) -> Result<Offset, LogError> {
         let path = self.files.path(name);
         let file = self.files.disk().open(&path, environment::OpenMode::Read);
         let mut scan = BatchScan::new(

@@ -63,7 +63,7 @@ impl PartitionLog {
             .filter(|batch| corrupt.offsets.contains(&batch.header().base_offset));
         let batches: Vec<&Batch> = in_range.collect();
         if let Some(first) = batches.first() {
-            self.confirm_epochs(first.header())?;
+            self.confirm_epoch(first.header().base_offset, first.header().leader_epoch)?;
         }
         let end = self.check_replacement(&corrupt.offsets, &batches)?;
         let len: u64 = batches.iter().map(|batch| batch.bytes().len() as u64).sum();

@@ -24,6 +24,7 @@ const VERSION_LINE: &str = "1\n";
 /// The state of the log when the list was saved.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub(crate) struct ListVersion {
+    first_base: Offset,
     active_base: Offset,
     active_bytes: u64,
     /// The total size of the transaction indexes.
@@ -63,6 +64,8 @@ pub(crate) struct ListComparison {
     pub(crate) restored: BTreeSet<Offset>,
     /// Maps each unchanged segment that is followed by an unlisted one to its listed successor.
     pub(crate) displaced_successors: BTreeMap<Offset, Offset>,
+    /// The number of segments that precede all listed ones, because an operator has put them back.
+    pub(crate) returned_prefix: usize,
     /// The listed log end offset, if the active segment is unchanged. A clean start then need not
     /// read it.
     pub(crate) end: Option<Offset>,
@@ -126,6 +129,7 @@ impl PartitionLog {
         };
         let mut sizes = parse_sizes(&content);
         self.segment_list_version = ListVersion {
+            first_base: sizes.keys().next().copied().unwrap_or_default(),
             active_base: sizes.keys().next_back().copied().unwrap_or_default(),
             active_bytes: sizes.values().next_back().map_or(0, |it| it.log),
             transaction_index_bytes: sizes.values().map(|it| it.transaction_index).sum(),
@@ -176,6 +180,7 @@ impl PartitionLog {
         if let Some(first) = sizes.keys().next().filter(|_| restart != Restart::Unclean) {
             let bases = self.segments.iter().map(|it| it.base);
             comparison.suspect.extend(bases.take_while(|it| it < first));
+            comparison.returned_prefix = comparison.suspect.len();
         }
         // A machine crash may have undone a truncation, and the removal of the list with it.
         let trusted_end = match restart.may_have_lost_writes() {
@@ -274,6 +279,15 @@ impl PartitionLog {
         Ok(read_if_present(self.files.disk(), &self.files.path(name))?.unwrap_or_default())
     }
 
+    /// Updates the list after the oldest segments were deleted, so that it shows if they are put
+    /// back.
+    pub(crate) fn unlist_deleted_segments(&mut self) -> Result<(), LogError> {
+        if self.segment_list_version.first_base < self.segment_base(0) && !self.is_being_cleaned() {
+            self.save_segment_list()?;
+        }
+        Ok(())
+    }
+
     /// Writes the list if it is outdated, and then returns the unflushed file. A lack of space or
     /// file descriptors is not an error.
     pub(crate) fn save_segment_list(&mut self) -> Result<Option<Arc<dyn File>>, LogError> {
@@ -351,6 +365,7 @@ impl PartitionLog {
 
     fn current_list_version(&self) -> ListVersion {
         ListVersion {
+            first_base: self.segment_base(0),
             active_base: self.active_segment_base(),
             active_bytes: self.segments.last().map_or(0, |it| it.size),
             transaction_index_bytes: self

@@ -14,6 +14,7 @@ use crate::directory::Restart;
 use crate::error::LogError;
 use crate::listing::DirectoryListing;
 use crate::log::PartitionLog;
+use crate::names::{FileKind, file_name};
 
 const SUFFIX: &str = ".start";
 
@@ -21,18 +22,16 @@ fn marker_name(offset: Offset) -> String {
     format!("{:020}{SUFFIX}", offset.0)
 }
 
+pub(crate) fn parse_start_marker(entry: &Entry) -> Option<Offset> {
+    entry.name.strip_suffix(SUFFIX)?.parse().ok().map(Offset)
+}
+
 impl PartitionLog {
     /// Loads the highest marker, and removes any others that a restored backup has added.
     pub(crate) fn load_start_marker(&mut self, entries: &[Entry]) -> Result<(), LogError> {
-        for entry in entries {
-            if let Some(offset) = entry
-                .name
-                .strip_suffix(SUFFIX)
-                .and_then(|it| it.parse().ok())
-            {
-                self.remove_start_marker()?;
-                self.marked_start = Offset(offset);
-            }
+        for offset in entries.iter().filter_map(parse_start_marker) {
+            self.remove_start_marker()?;
+            self.marked_start = offset;
         }
         Ok(())
     }
@@ -65,6 +64,9 @@ impl PartitionLog {
         restart: Restart,
         is_former_branch: bool,
     ) -> Result<(Offset, Option<Offset>), LogError> {
+        if let Some(start) = self.start_of_returned_segments(listing.listed.returned_prefix)? {
+            return Ok((start, None));
+        }
         let environment = &self.files.environment;
         let checkpointed = environment
             .log_offsets(self.partition())
@@ -81,6 +83,25 @@ impl PartitionLog {
                 (confirmed < checkpointed).then_some(checkpointed),
             ),
         })
+    }
+
+    /// Returns where the log starts if it continues some of the first `count` segments without a
+    /// gap. As in Kafka, putting them back undoes their deletion.
+    fn start_of_returned_segments(&self, count: usize) -> Result<Option<Offset>, LogError> {
+        let mut start = None;
+        // A tiered log has its older records elsewhere.
+        let count = if self.may_start_remotely() { 0 } else { count };
+        for pair in self.segments.windows(2).take(count).rev() {
+            let base = pair[0].base;
+            if self.end_of_file(base, &file_name(base, FileKind::Log), pair[0].size)?
+                != pair[1].base
+            {
+                break;
+            }
+            // The segment with the start offset may only have been missing.
+            start = (pair[1].base <= self.marked_start).then_some(base);
+        }
+        Ok(start)
     }
 
     /// Returns whether the log was opened with a start offset that its own files did not confirm.

@@ -299,6 +299,7 @@ impl PartitionLog {
             topic_id: self.topic_id,
             since: Some(now.wall),
             expires: false,
+            is_topic_deleted: false,
             is_unassigned: false,
             recovery_point: Offset::ZERO,
             removal: None,

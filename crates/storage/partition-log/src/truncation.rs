@@ -463,6 +463,7 @@ impl PartitionLog {
         self.trim_corrupt_ranges()?;
         self.publish_state(LogState::Open);
         self.remove_obsolete_remote_marker()?;
+        self.unlist_deleted_segments()?;
         self.record_start_advanced()
     }
 

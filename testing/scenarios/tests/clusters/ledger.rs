@@ -17,6 +17,9 @@ pub(crate) const REPLICAS: [usize; 3] = [1, 2, 3];
 pub(crate) const SHORT_RETENTION: &str =
     "highwater.stray.retention.ms=1000\nlog.retention.check.interval.ms=1000\n";
 
+/// Leaves no deleted logs that a restore could bring back.
+pub(crate) const PROMPT_DELETION: &str = "log.segment.delete.delay.ms=0\n";
+
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Setup {
     pub(crate) layout: Layout,

@@ -165,6 +165,7 @@ fn corrupt_metadata_log_is_detected_and_replaced_by_snapshot() {
 }
 
 fn start_with_snapshot(nodes: usize) -> Fixture {
+    simulator::logging::install(None);
     let properties = "metadata.log.max.record.bytes.between.snapshots=1000\n";
     let mut fixture = Fixture::start_new(Layout::Combined(nodes), properties);
     (0..20).for_each(|it| fixture.create_topic(&format!("t{it}"), 1, &[]));
@@ -319,5 +320,28 @@ fn corrupt_snapshot_is_replaced_instead_of_installed() {
     assert_eq!(
         (fixture.exit_reason(voter), snapshots(&fixture, voter).len()),
         (None, 1)
+    );
+}
+
+#[test]
+fn declared_restore_sets_torn_metadata_batch_aside() {
+    let mut fixture = Fixture::start_new(Layout::Combined(1), "");
+    for topic in ["first", "second"] {
+        fixture.create_topic(topic, 1, &[]);
+    }
+    fixture.stop_node(0);
+    let (disk, directory) = (fixture.disk(0), Path::new(METADATA_DIR));
+    let path = directory.join("00000000000000000000.log");
+    let content = disk.read(&path).unwrap();
+    disk.write_atomically(&path, &content[..content.len() - 9])
+        .unwrap();
+    disk.remove_file(&directory.join("epoch-history")).unwrap();
+    fixture.declare_restore(0);
+    fixture.start();
+    assert!(fixture.image().topic("first").is_some());
+    assert!(
+        disk.files_below("/data".as_ref())
+            .iter()
+            .any(|it| it.contains("-stray/") && it.ends_with(".log"))
     );
 }

@@ -65,6 +65,7 @@ mod topic_deletion;
 mod topic_recreation;
 mod unclean_election;
 mod unclean_recovery;
+mod undone_deletions;
 mod unsupported_requests;
 mod volumes;
 mod voters;

@@ -7,8 +7,8 @@ use environment_sim::{Crash, DiskLatency, DiskOperation};
 use scenarios::{Fixture, TOPIC, TOPIC_RESOURCE, broker_id, produce_request, reassign_request};
 
 use crate::ledger::{
-    REPLICAS, SHORT_RETENTION, Setup, elect_uncleanly, leader, read_all, recover, set_aside,
-    setups, start_ledger, stored, write,
+    PROMPT_DELETION, REPLICAS, SHORT_RETENTION, Setup, elect_uncleanly, leader, read_all, recover,
+    set_aside, setups, start_ledger, stored, write,
 };
 use crate::restores::restore;
 
@@ -77,7 +77,7 @@ fn records_of_lost_move_return_to_assigned_brokers() {
         .take(2)
         .flat_map(|it| [(it, &[2][..]), (it, &[2, 4])])
     {
-        let fixture = &mut start_ledger(1, setup, "");
+        let fixture = &mut start_ledger(1, setup, PROMPT_DELETION);
         move_to(fixture, former);
         let backup = fixture.disk(0).copy();
         move_to(fixture, &[3]);
@@ -194,8 +194,9 @@ fn uncommitted_tail_of_drained_leader_expires() {
 /// Moves the only replica from member 3 to member 2, and restores the metadata from before. Starts
 /// only `member` of those two.
 fn lose_move(member: usize) -> Fixture {
-    let properties =
-        format!("{SHORT_RETENTION}metadata.log.max.record.bytes.between.snapshots=1000");
+    let properties = format!(
+        "{SHORT_RETENTION}{PROMPT_DELETION}metadata.log.max.record.bytes.between.snapshots=1000"
+    );
     let mut fixture = start_ledger(1, setups().next().expect("a setup"), &properties);
     move_to(&mut fixture, &[4]);
     let backup = fixture.disk(0).copy();
@@ -314,7 +315,7 @@ fn reinstated_log_that_loses_election_never_expires() {
 #[test]
 fn outdated_log_waits_for_moved_one() {
     for setup in setups().take(2) {
-        let fixture = &mut start_ledger(1, setup, "");
+        let fixture = &mut start_ledger(1, setup, PROMPT_DELETION);
         move_to(fixture, &[2]);
         let backups = [0, 1].map(|it| fixture.disk(it).copy());
         move_to(fixture, &[3]);

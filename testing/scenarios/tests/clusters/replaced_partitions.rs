@@ -12,8 +12,8 @@ use scenarios::{
 };
 
 use crate::ledger::{
-    SHORT_RETENTION, add_partition, assert_recovers_with, delete_records, elect_uncleanly,
-    read_all, recover, set_aside, setups, start_ledger, stored, write,
+    REPLICAS, SHORT_RETENTION, add_partition, assert_recovers_with, delete_records,
+    elect_uncleanly, read_all, recover, set_aside, setups, start_ledger, stored, write,
 };
 use crate::restores::{back_up, restore};
 
@@ -466,4 +466,23 @@ fn unclean_election_waits_for_replica_that_is_leaving_isr() {
         elect_uncleanly(fixture, 2);
         assert_recovers_with(fixture, &[0, 1]);
     }
+}
+
+#[test]
+fn followers_correct_too_high_epoch_in_checkpoint_of_leader() {
+    let fixture = &mut start_ledger(1, setups().next().unwrap(), "");
+    for member in [3, 2, 1] {
+        fixture.stop_node(member);
+    }
+    let path = format!("/data/{TOPIC}-0/leader-epoch-checkpoint");
+    fixture
+        .disk(1)
+        .write_atomically(path.as_ref(), b"0\n1\n1 0\n")
+        .unwrap();
+    assert_recovers_with(fixture, &[0]);
+    assert!(
+        REPLICAS
+            .into_iter()
+            .all(|it| set_aside(fixture, it).is_empty())
+    );
 }

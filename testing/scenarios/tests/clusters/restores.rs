@@ -14,9 +14,9 @@ use scenarios::{
 };
 
 use crate::ledger::{
-    REPLICAS, SHORT_RETENTION, Setup, add_partition, assert_recovers_with, elect_uncleanly,
-    has_unaccepted_rollback, leader, read_all, recover, set_aside, setups, start_ledger, stored,
-    write,
+    PROMPT_DELETION, REPLICAS, SHORT_RETENTION, Setup, add_partition, assert_recovers_with,
+    elect_uncleanly, has_unaccepted_rollback, leader, read_all, recover, set_aside, setups,
+    start_ledger, stored, write,
 };
 use crate::volumes::copy_files;
 
@@ -449,7 +449,7 @@ fn topic_that_was_recreated_after_backup_gets_leader() {
         "log.dirs=/data",
         "log.dirs=/data,/data2\ncordoned.log.dirs=/data",
     ] {
-        let fixture = &mut start_ledger(1, setups().next().unwrap(), "");
+        let fixture = &mut start_ledger(1, setups().next().unwrap(), PROMPT_DELETION);
         let backup = fixture.disk(0).copy();
         fixture.delete_topic(TOPIC);
         for member in REPLICAS {
@@ -551,38 +551,4 @@ fn combined_node_starts_with_backup_of_its_metadata_log() {
     fixture.declare_restore(0);
     recover(fixture);
     assert_eq!(stored(fixture, 0), [1]);
-}
-
-#[test]
-fn restore_of_metadata_undoes_recent_deletion_of_topic() {
-    for (setup, is_moved) in quorum_setups().zip([true, false]) {
-        let fixture = &mut start_ledger(1, setup, "");
-        fixture.reassign(TOPIC, &[2]);
-        let backup = back_up(fixture, 0);
-        if is_moved {
-            fixture.reassign(TOPIC, &[3]);
-            fixture.run_for_secs(5);
-        }
-        write(fixture, 1);
-        fixture.delete_topic(TOPIC);
-        restore(fixture, &[backup]);
-        REPLICAS
-            .into_iter()
-            .for_each(|member| fixture.declare_restore(member));
-        fixture.start_nodes();
-        fixture.wait_until("all records", |it| stored(it, 1) == [0, 1]);
-    }
-}
-
-#[test]
-fn log_of_topic_that_stays_deleted_expires_after_restore() {
-    let fixture = &mut start_ledger(1, setups().last().unwrap(), SHORT_RETENTION);
-    fixture.delete_topic(TOPIC);
-    restore(fixture, &[]);
-    fixture.declare_restore(1);
-    fixture.start_nodes();
-    fixture.run_for_secs(40);
-    assert_eq!(set_aside(fixture, 1), [0]);
-    fixture.accept_rollback();
-    fixture.wait_until("the expiry", |it| set_aside(it, 1).is_empty());
 }

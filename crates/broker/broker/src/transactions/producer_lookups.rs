@@ -1,4 +1,5 @@
-//! Looks up producers at the leaders of all partitions, for coordinators that may have lost records.
+//! Looks up producers at the leaders of all partitions, for coordinators that may have lost
+//! records.
 //!
 //! One lookup runs at a time, and serves all local coordinators that were waiting for it.
 

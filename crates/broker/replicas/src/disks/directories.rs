@@ -247,7 +247,7 @@ impl Replicas {
             let log = it
                 .handle()
                 .former_log(topic, name.partition, follows_leader)?;
-            Some((log.since, *index))
+            Some((log.last_used(), *index))
         });
         match former.max().map(|(_, index)| index).or(assigned_index) {
             Some(index) => Ok(index),

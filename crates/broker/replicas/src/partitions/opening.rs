@@ -363,8 +363,8 @@ fn log_recovery(name: &TopicPartition, recovery: &Recovery) {
     if let Some(deleted) = &recovery.deleted_offsets {
         tracing::warn!(
             partition = %name, from = %deleted.start, up_to = %deleted.end,
-            "these offsets stay deleted, although their files exist. To restore them from a \
-             backup, also set the partition's offset in log-start-offset-checkpoint to 0"
+            "these offsets stay deleted, although their files exist. To restore them, see \
+             \"Undo a deletion\" in docs/backup.md"
         );
     }
     for corrupt in &recovery.corrupt_ranges {

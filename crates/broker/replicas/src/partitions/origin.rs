@@ -246,21 +246,28 @@ impl Replicas {
     pub fn check_directories(&self, image: &Image) {
         let directories = self.directories.lock();
         self.origins(&directories).forget_stale_checkpoints(image);
-        for directory in directories
-            .iter()
-            .flatten()
-            .filter(|it| is_rolled_back(it, image))
-        {
-            directory
-                .removed_replicas()
-                .into_iter()
-                .for_each(|key| self.substitutes.add_move(key));
-            if let Err(error) = directory
-                .handle()
-                .keep_undeleted_logs(|id| image.topics().by_id(id).is_some())
-            {
-                tracing::error!(%error, "cannot keep the log of a topic that was restored");
+        let mut undeleted = BTreeSet::new();
+        for directory in directories.iter().flatten() {
+            let is_rolled_back = is_rolled_back(directory, image);
+            if is_rolled_back {
+                directory
+                    .removed_replicas()
+                    .into_iter()
+                    .for_each(|key| self.substitutes.add_move(key));
             }
+            let exists = |id| image.topics().by_id(id).is_some();
+            match directory
+                .resume_deletions(is_rolled_back)
+                .and_then(|()| directory.keep_undeleted_strays(exists))
+            {
+                Ok(strays) => undeleted.extend(strays.into_iter().map(|it| it.name.topic)),
+                Err(error) => tracing::error!(%error, "cannot keep the logs of restored topics"),
+            }
+        }
+        for topic in undeleted {
+            tracing::warn!(%topic,
+                "a restore has undone the deletion of a topic, but not of its groups' offsets: \
+                 run `highwater group reset-offsets` before its consumers start");
         }
     }
 }

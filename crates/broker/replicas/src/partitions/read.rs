@@ -324,6 +324,12 @@ impl PartitionState {
         if request.last_fetched_epoch == LeaderEpoch::NONE {
             return Ok(None);
         }
+        if matches!(request.reader, Reader::Follower(_)) {
+            let last = Offset(request.offset.0.saturating_sub(1));
+            self.log
+                .confirm_epoch(last, request.last_fetched_epoch)
+                .map_err(ReadFailure::Log)?;
+        }
         let offsets = self.replica.offsets();
         let out_of_range = || ReadFailure::OutOfRange {
             log_start: offsets.log_start,

@@ -155,7 +155,7 @@ impl Replicas {
             log.log_start_offset()
         };
         if start == log.log_end_offset() {
-            return log.delete(now.instant);
+            return log.delete_empty();
         }
         let offsets = log.log_start_offset()..log.log_end_offset();
         let mut removal =

@@ -2,7 +2,8 @@
 //!
 //! After an unclean election or a rewind of its partition, it may lack a transaction's partitions,
 //! a decision, or whole producer epochs. The leaders of the partitions know most of that, so each
-//! transactional ID is reconciled with their producer state once, and its producer waits until then.
+//! transactional ID is reconciled with their producer state once, and its producer waits until
+//! then.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;

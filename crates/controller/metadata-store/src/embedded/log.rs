@@ -73,6 +73,10 @@ impl LogView for MetadataLog {
         self.log.flushed_end().min(self.end_offset)
     }
 
+    fn is_durable(&self) -> bool {
+        !self.has_lost_files()
+    }
+
     fn committed(&self) -> LogPosition {
         self.history.committed()
     }

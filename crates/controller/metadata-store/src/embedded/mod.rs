@@ -356,7 +356,7 @@ impl Store for Embedded {
     }
 
     fn needs_snapshot(&self) -> bool {
-        self.log.is_corrupt() && self.pending_snapshot.is_none() && !self.is_rewrite_pending
+        self.log.is_corrupt() && self.pending_snapshot.is_none()
     }
 
     fn on_job_completed(

@@ -92,7 +92,8 @@ impl Embedded {
         Ok(())
     }
 
-    /// Verifies the snapshot before a download begins, because its receiver cannot report corruption.
+    /// Verifies the snapshot before a download begins, because its receiver cannot report
+    /// corruption.
     pub fn prepare_download(&mut self, now: Instant, request: &SnapshotRequest) {
         if request.position == 0 && self.scrubbing.next_download_check <= now {
             self.scrubbing.next_download_check = now + DOWNLOAD_CHECK_INTERVAL;

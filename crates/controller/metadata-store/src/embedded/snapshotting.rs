@@ -56,7 +56,11 @@ impl Embedded {
         records: &mut dyn Iterator<Item = Record>,
         effects: &mut Effects,
     ) -> io::Result<()> {
-        if self.pending_snapshot.is_some() || self.failed || now.instant < self.snapshot_retry_at {
+        if self.pending_snapshot.is_some()
+            || self.failed
+            || self.is_rewrite_pending
+            || now.instant < self.snapshot_retry_at
+        {
             return Ok(());
         }
         if let Some(commit) = self.log.write_snapshot(snapshot, written_at, records)? {

@@ -13,6 +13,7 @@ use fail_stop::{Mutex, MutexGuard};
 use types::{DirectoryId, Instant, Offset, PartitionIndex, Timestamp, TopicId, TopicPartition};
 
 use super::duplicates::has_records;
+use super::renaming::remove_redundant_copy;
 use super::strays::StrayReason;
 use super::{DirectoryHandle, LogDirectory, read_if_present, rename_partition_directory};
 use crate::environment::DirectoryState;
@@ -127,7 +128,8 @@ impl DirectoryHandle {
         if self.topic_id_in(&self.path().join(partition.to_string()))? == Some(topic_id) {
             let kind = DirectoryKind::Delete;
             let path = rename_partition_directory(&self.environment, partition, topic_id, kind)?;
-            self.environment.schedule_removal(path, due);
+            self.environment.sync()?;
+            return remove_redundant_copy(&self.environment, path, due);
         }
         self.environment.sync()
     }
@@ -146,8 +148,8 @@ impl DirectoryHandle {
             return Ok(());
         }
         let deleted = self.rename_future(partition, path, "-delete")?;
-        self.environment.schedule_removal(deleted, Instant(0));
-        self.environment.sync()
+        self.environment.sync()?;
+        remove_redundant_copy(&self.environment, deleted, Instant(0))
     }
 
     /// Durably renames the `-future` directory at `path` to `-stray` (blocking), and returns its

@@ -1,12 +1,14 @@
 //! Gives a partition's directory a suffix such as `-delete`.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
+use environment::Disk;
 use types::{Instant, TopicId, TopicPartition};
 
 use crate::environment::DirectoryState;
 use crate::error::{IoContext as _, LogError};
-use crate::names::{DirectoryKind, marked_directory_name};
+use crate::files::allow_missing;
+use crate::names::{DirectoryKind, PARTITION_METADATA, marked_directory_name};
 
 /// Renames a partition's directory with the suffix for `kind`, and returns the new path.
 pub(crate) fn rename_partition_directory(
@@ -24,15 +26,27 @@ pub(crate) fn rename_partition_directory(
     Ok(to)
 }
 
-/// Renames a partition's directory to `-delete`, and schedules its removal without a delay.
+/// Renames a directory without records to `-delete`, and schedules its removal without a delay.
 pub(super) fn delete_partition_directory(
     environment: &DirectoryState,
     partition: &TopicPartition,
     topic_id: TopicId,
 ) -> Result<(), LogError> {
     let path = rename_partition_directory(environment, partition, topic_id, DirectoryKind::Delete)?;
-    environment.schedule_removal(path, Instant(0));
-    Ok(())
+    remove_redundant_copy(environment, path, Instant(0))
+}
+
+/// Schedules the removal of a `-delete` directory whose topic still exists. Its topic ID is removed
+/// at once, so that a restore does not take it for the last log of a deleted topic.
+pub(super) fn remove_redundant_copy(
+    environment: &DirectoryState,
+    path: PathBuf,
+    due: Instant,
+) -> Result<(), LogError> {
+    let file = path.join(PARTITION_METADATA);
+    environment.schedule_removal(path, due);
+    allow_missing(environment.file_cache.disk().remove_file(&file))
+        .context(|| format!("removing {}", file.display()))
 }
 
 pub(super) fn unused_marked_path(
@@ -41,11 +55,27 @@ pub(super) fn unused_marked_path(
     topic_id: TopicId,
     kind: DirectoryKind,
 ) -> PathBuf {
+    unused_path_in(
+        &**environment.file_cache.disk(),
+        &environment.path,
+        partition,
+        topic_id,
+        kind,
+    )
+}
+
+pub(super) fn unused_path_in(
+    disk: &dyn Disk,
+    directory: &Path,
+    partition: &TopicPartition,
+    topic_id: TopicId,
+    kind: DirectoryKind,
+) -> PathBuf {
     let mut number = u128::from_be_bytes(topic_id.0);
     loop {
         let name = marked_directory_name(partition, &format!("{number:032x}"), kind);
-        let path = environment.path.join(name);
-        if !environment.file_cache.disk().exists(&path) {
+        let path = directory.join(name);
+        if !disk.exists(&path) {
             return path;
         }
         number = number.wrapping_add(1);

@@ -93,6 +93,7 @@ impl StrayDirectories {
         stray.expires = stray
             .topic_id
             .is_some_and(|it| self.state.lock().deleted_topics.contains(&it));
+        stray.is_topic_deleted = stray.expires;
         stray.removal = None;
         stray.recovery_point = recovery_point;
         stray.is_unassigned = reason == StrayReason::Unassigned;
@@ -143,7 +144,7 @@ impl StrayDirectories {
     ) -> Result<(), LogError> {
         let matches = |it: &Stray| it.topic_id == Some(topic_id) && !it.expires;
         for mut stray in self.find(disk, matches) {
-            stray.expires = true;
+            (stray.expires, stray.is_topic_deleted) = (true, true);
             stray.since.get_or_insert(wall);
             self.store(disk, stray)?;
         }

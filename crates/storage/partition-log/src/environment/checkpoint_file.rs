@@ -6,7 +6,7 @@ use std::sync::Arc;
 use fail_stop::Mutex;
 use types::{Offset, TopicPartition};
 
-use super::{DirectoryState};
+use super::DirectoryState;
 use crate::directory::canary;
 use crate::error::LogError;
 use crate::text_files;

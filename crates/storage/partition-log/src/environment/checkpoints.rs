@@ -318,10 +318,16 @@ impl DirectoryState {
     }
 
     /// Makes the next open recover a forgotten log, which was neither flushed nor closed.
-    pub(crate) fn require_recovery(&self, partition: &TopicPartition, from: Offset) {
+    pub(crate) fn require_recovery(
+        &self,
+        partition: &TopicPartition,
+        start: Option<Offset>,
+        from: Offset,
+    ) {
         let mut logs = self.checkpoints.logs.lock();
         let offsets = logs.entry(partition.clone()).or_default();
         (offsets.recovery_point, offsets.state) = (Some(from), LogState::Unopened);
+        offsets.log_start = start;
     }
 
     /// Durably removes a partition from all checkpoints, so that a new log of that name does not

@@ -75,7 +75,13 @@ fn log_recreated_after_deletion_starts_empty() {
             .iter()
             .any(|name| name.ends_with("-delete"))
     };
+    fixture
+        .directory()
+        .handle()
+        .delete_due(now.instant)
+        .unwrap();
     assert!(marked(&fixture));
+    fixture.directory().resume_deletions(false).unwrap();
     fixture
         .directory()
         .handle()
@@ -164,4 +170,31 @@ fn reinstated_log_does_not_inherit_start_offset_of_other_topic() {
         log.log_start_offset()..log.log_end_offset(),
         Offset(0)..Offset(20)
     );
+}
+
+#[test]
+fn rollback_keeps_deleted_log_but_not_source_of_move() {
+    for is_moved in [false, true] {
+        let mut fixture = Fixture::new(small_config());
+        fill(&mut fixture, 2);
+        let (now, handle) = (fixture.now.instant, fixture.directory().handle());
+        let log = fixture.log();
+        match is_moved {
+            true => handle
+                .delete_obsolete_log(log.topic_id().unwrap(), log.partition(), now)
+                .unwrap(),
+            false => log.delete(now).unwrap(),
+        }
+        fixture.crash_process();
+        fixture.open();
+        fixture.directory().resume_deletions(true).unwrap();
+        assert_eq!(
+            fixture
+                .directory()
+                .keep_undeleted_strays(|_| true)
+                .unwrap()
+                .is_empty(),
+            is_moved
+        );
+    }
 }

@@ -36,8 +36,8 @@ pub(super) enum Verdict {
 pub(super) enum Resolution {
     Commit,
     Abort,
-    /// An abort that bumps the producer epoch, because no coordinator knows that epoch. If a log that
-    /// has it returns, its coordinator learns from this that the transaction must not commit.
+    /// An abort that bumps the producer epoch, because no coordinator knows that epoch. If a log
+    /// that has it returns, its coordinator learns from this that the transaction must not commit.
     Fence,
 }
 

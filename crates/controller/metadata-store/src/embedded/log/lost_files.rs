@@ -72,8 +72,8 @@ impl MetadataLog {
 }
 
 impl Embedded {
-    /// Returns whether [`Self::rewrite_files`] must be called now. Checks only once a second, unless
-    /// an append or an exit is imminent.
+    /// Returns whether [`Self::rewrite_files`] must be called now. Checks only once a second,
+    /// unless an append or an exit is imminent.
     pub fn has_lost_files(&mut self, now: Instant, is_urgent: bool) -> bool {
         let is_due = match self.is_rewrite_pending {
             true => self.next_file_check <= now,

@@ -10,7 +10,7 @@ use types::{LeaderEpoch, Offset, Timestamp, TopicId, TopicPartition};
 
 use super::PendingRemoval;
 use crate::directory::read_if_present;
-use crate::error::{IoContext, LogError};
+use crate::error::{IoContext, LogError, allow_shortage};
 use crate::names::{
     DirectoryKind, FileKind, PARTITION_METADATA, file_path, parse_directory_name, parse_file_name,
 };
@@ -34,6 +34,8 @@ pub struct Stray {
     pub since: Option<Timestamp>,
     /// Whether the broker deletes the directory after `highwater.stray.retention.ms`.
     pub expires: bool,
+    /// Whether it expires only because its topic was deleted, which a restore can undo.
+    pub(crate) is_topic_deleted: bool,
     /// Whether this is a whole log that was in use until the metadata no longer assigned it.
     pub is_unassigned: bool,
     /// For a whole log, the offset below which it was flushed.
@@ -130,6 +132,7 @@ impl Stray {
             topic_id,
             since: since.map(Timestamp),
             expires: find_property(&state, "removed") == Some("true"),
+            is_topic_deleted: find_property(&state, "topic.deleted") == Some("true"),
             is_unassigned: find_property(&state, "cause") == Some(UNASSIGNED),
             recovery_point: parse_offset(&state, "recovery.point").unwrap_or_default(),
             removal: parse_removal(&state),
@@ -154,7 +157,15 @@ impl Stray {
             .context(|| format!("writing {}", path.display()))
     }
 
-    pub(super) fn encode_state(&self) -> Vec<u8> {
+    /// For changes of many strays at once. A stray that loses its state is kept.
+    pub(super) fn write_state_unflushed(&self, disk: &dyn Disk) -> Result<(), LogError> {
+        let path = self.path.join(STATE_FILE);
+        let file = disk.open(&path, OpenMode::Truncate);
+        let written = file.and_then(|it| it.write_all_at(&[&self.encode_state()], 0));
+        allow_shortage(written.context(|| format!("writing {}", path.display()))).map(drop)
+    }
+
+    fn encode_state(&self) -> Vec<u8> {
         let mut content = write_properties(&[
             ("version", "1"),
             (
@@ -163,6 +174,9 @@ impl Stray {
             ),
             ("removed", &self.expires.to_string()),
         ]);
+        if self.is_topic_deleted {
+            content.extend(write_properties(&[("topic.deleted", "true")]));
+        }
         if self.is_unassigned {
             content.extend(write_properties(&[
                 ("cause", UNASSIGNED),

@@ -2,14 +2,24 @@
 
 use std::sync::atomic::Ordering;
 
-use types::{PartitionIndex, TopicId, TopicPartition};
+use types::{PartitionIndex, Timestamp, TopicId, TopicPartition};
 
-use super::Stray;
 use super::files::STATE_FILE;
+use super::{PendingRemoval, Stray};
 use crate::directory::{DirectoryHandle, LogDirectory};
 use crate::error::{IoContext as _, LogError};
 use crate::expectation::ExpectedLog;
 use crate::files::allow_missing;
+use crate::start_marker::parse_start_marker;
+
+impl Stray {
+    /// Orders the former logs of a partition. That of a topic that was just deleted has no date
+    /// yet.
+    #[must_use]
+    pub fn last_used(&self) -> Timestamp {
+        self.since.unwrap_or(Timestamp(i64::MAX))
+    }
+}
 
 impl DirectoryHandle {
     /// Returns the unassigned log that opening the partition would put back.
@@ -25,32 +35,9 @@ impl DirectoryHandle {
                 && it.is_unassigned
                 && !it.expires
         });
-        // The log of a topic that was just deleted has no date yet.
-        let newest = matching
-            .into_iter()
-            .max_by_key(|it| (it.since.is_none(), it.since));
+        let newest = matching.into_iter().max_by_key(Stray::last_used);
         // A corrupt leader can repair its log from one that awaits its confirmation.
         newest.filter(|it| !follows_leader || it.removal.is_some())
-    }
-
-    /// Cancels the expiry of the logs whose topics a restore has brought back (blocking).
-    pub fn keep_undeleted_logs(&self, exists: impl Fn(TopicId) -> bool) -> Result<(), LogError> {
-        let undeleted = self.strays(|it| {
-            it.is_unassigned
-                && it.expires
-                && it.removal.is_none()
-                && it.topic_id.is_some_and(&exists)
-        });
-        for stray in undeleted {
-            self.environment.strays.store(
-                self.disk(),
-                Stray {
-                    expires: false,
-                    ..stray
-                },
-            )?;
-        }
-        Ok(())
     }
 
     /// Writes the checkpoints if a log was reinstated since the last call (blocking).
@@ -69,6 +56,30 @@ impl DirectoryHandle {
 }
 
 impl LogDirectory {
+    /// Cancels the expiry of the strays whose topics a restore has brought back, and returns them
+    /// (blocking). Whole logs then count as those of removed replicas, which an election can
+    /// recall.
+    pub fn keep_undeleted_strays(
+        &self,
+        exists: impl Fn(TopicId) -> bool,
+    ) -> Result<Vec<Stray>, LogError> {
+        let mut undeleted = self
+            .handle()
+            .strays(|it| it.is_topic_deleted && it.topic_id.is_some_and(&exists));
+        for stray in &mut undeleted {
+            (stray.expires, stray.is_topic_deleted) = (false, false);
+            stray.removal = stray
+                .removal
+                .or(stray.is_unassigned.then_some(PendingRemoval::PINNED));
+            self.environment.strays.insert(stray.clone());
+            stray.write_state_unflushed(self.disk())?;
+        }
+        if !undeleted.is_empty() {
+            self.flush_volume()?;
+        }
+        Ok(undeleted)
+    }
+
     /// Renames the former log back and returns it, unless the partition has a directory. The caller
     /// must recover the log, which was neither flushed nor closed.
     pub(in crate::directory) fn reinstate_stray(
@@ -95,11 +106,15 @@ impl LogDirectory {
             // The checkpoints describe that topic's log.
             environment.forget_checkpoints(partition)?;
         }
+        let entries = disk
+            .list(&stray.path)
+            .context(|| format!("listing {}", stray.path.display()))?;
+        let start = entries.iter().filter_map(parse_start_marker).max();
         let path = self.path().join(partition.to_string());
         disk.rename(&stray.path, &path)
             .and_then(|()| allow_missing(disk.remove_file(&path.join(STATE_FILE))))
             .context(|| format!("renaming {}", stray.path.display()))?;
-        environment.require_recovery(partition, stray.recovery_point);
+        environment.require_recovery(partition, start, stray.recovery_point);
         environment
             .strays
             .needs_checkpoint

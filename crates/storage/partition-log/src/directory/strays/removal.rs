@@ -2,15 +2,18 @@
 
 use std::path::Path;
 
-use environment::{Disk, OpenMode};
+use environment::Disk;
 use log_state::EpochEnd;
-use types::{Instant, Offset, Timestamp, TopicId};
+use types::{Instant, LeaderEpoch, Offset, Timestamp, TopicId};
 
 use super::Stray;
-use super::files::STATE_FILE;
-use crate::directory::renaming::{rename_partition_directory, unused_marked_path};
-use crate::directory::{DirectoryHandle, list_partition_directories};
-use crate::error::{IoContext as _, LogError, allow_shortage};
+use crate::directory::renaming::{
+    delete_partition_directory, rename_partition_directory, unused_marked_path, unused_path_in,
+};
+use crate::directory::{
+    DirectoryHandle, ListedDirectory, LogDirectory, list_partition_directories,
+};
+use crate::error::{IoContext as _, LogError};
 use crate::log::PartitionLog;
 use crate::names::DirectoryKind;
 
@@ -25,6 +28,22 @@ pub struct PendingRemoval {
     pub last_batch_crc: Option<u32>,
     /// Whether the whole log stays, because no response could show that it is redundant.
     pub is_pinned: bool,
+}
+
+impl PendingRemoval {
+    /// For a log that stays whatever the leader has.
+    pub(super) const PINNED: Self = {
+        let end = EpochEnd {
+            epoch: LeaderEpoch::NONE,
+            end_offset: Offset::ZERO,
+        };
+        Self {
+            end,
+            committed: end,
+            last_batch_crc: None,
+            is_pinned: true,
+        }
+    };
 }
 
 /// What becomes of the log of a removed replica.
@@ -50,32 +69,85 @@ pub(in crate::directory) fn cancel_deletions(
         .list(directory)
         .context(|| format!("listing {}", directory.display()))?;
     for listed in list_partition_directories(&entries) {
-        if !matches!(listed.kind, DirectoryKind::Delete | DirectoryKind::Stray) {
-            continue;
-        }
-        let mut log = Stray::load(disk, directory.join(&listed.name), &listed.partition)?;
-        let is_deleted_log =
-            listed.kind == DirectoryKind::Delete && log.since.is_none() && log.topic_id.is_some();
-        if log.removal.is_none() && !is_deleted_log {
-            continue;
-        }
-        log.is_unassigned |= is_deleted_log;
-        if std::mem::replace(&mut log.expires, is_deleted_log) != is_deleted_log {
-            log.write_state(disk, &log.path)?;
-        }
-        let to = listed
-            .name
-            .strip_suffix("-delete")
-            .map(|it| directory.join(format!("{it}-stray")));
-        if let Some(to) = to.filter(|it| !disk.exists(it)) {
-            disk.rename(&log.path, &to)
-                .context(|| format!("renaming {}", log.path.display()))?;
+        if matches!(listed.kind, DirectoryKind::Delete | DirectoryKind::Stray) {
+            cancel_deletion(disk, directory, &listed)?;
         }
     }
     Ok(())
 }
 
+/// Returns the stray that a `-delete` directory has become.
+fn cancel_deletion(
+    disk: &dyn Disk,
+    directory: &Path,
+    listed: &ListedDirectory,
+) -> Result<Option<Stray>, LogError> {
+    let mut log = Stray::load(disk, directory.join(&listed.name), &listed.partition)?;
+    let is_deleted_log =
+        listed.kind == DirectoryKind::Delete && log.since.is_none() && log.topic_id.is_some();
+    if log.removal.is_none() && !is_deleted_log {
+        return Ok(None);
+    }
+    log.is_unassigned |= is_deleted_log;
+    log.is_topic_deleted = is_deleted_log;
+    if std::mem::replace(&mut log.expires, is_deleted_log) != is_deleted_log {
+        match is_deleted_log {
+            true => log.write_state_unflushed(disk)?,
+            false => log.write_state(disk, &log.path)?,
+        }
+    }
+    if listed.kind != DirectoryKind::Delete {
+        return Ok(None);
+    }
+    let path = unused_path_in(
+        disk,
+        directory,
+        &log.name,
+        log.topic_id.unwrap_or(TopicId::ZERO),
+        DirectoryKind::Stray,
+    );
+    disk.rename(&log.path, &path)
+        .context(|| format!("renaming {}", log.path.display()))?;
+    Ok(Some(Stray { path, ..log }))
+}
+
+impl LogDirectory {
+    /// Schedules the removal of the `-delete` directories that were found at startup. This waits
+    /// for the metadata, because a rollback cancels those deletions (blocking).
+    pub fn resume_deletions(&self, is_rolled_back: bool) -> Result<(), LogError> {
+        for listed in self
+            .listed_directories
+            .iter()
+            .filter(|it| it.kind == DirectoryKind::Delete)
+        {
+            if is_rolled_back
+                && let Some(stray) = cancel_deletion(self.disk(), self.path(), listed)?
+            {
+                self.environment.strays.insert(stray);
+            } else {
+                self.environment
+                    .schedule_removal(self.path().join(&listed.name), Instant(0));
+            }
+        }
+        Ok(())
+    }
+}
+
 impl PartitionLog {
+    /// Deletes the log of a removed replica that has no records. Afterwards it has no directory.
+    pub fn delete_empty(&mut self) -> Result<(), LogError> {
+        self.release_files();
+        if self.exists {
+            delete_partition_directory(
+                &self.files.environment,
+                self.partition(),
+                self.topic_id.unwrap_or_default(),
+            )?;
+        }
+        self.abandon();
+        Ok(())
+    }
+
     /// Renames the existing directory to `-stray`, where it awaits [`DirectoryHandle::dispose_of`].
     /// Nothing is flushed: a stray that loses its state is kept. Afterwards the log is empty.
     pub fn mark_removed(
@@ -98,16 +170,14 @@ impl PartitionLog {
             topic_id,
             since: Some(wall),
             expires: false,
+            is_topic_deleted: false,
             is_unassigned: true,
             recovery_point,
             removal: Some(removal),
             tail: None,
         };
         environment.strays.insert(stray.clone());
-        let path = stray.path.join(STATE_FILE);
-        let file = files.disk().open(&path, OpenMode::Truncate);
-        let written = file.and_then(|it| it.write_all_at(&[&stray.encode_state()], 0));
-        allow_shortage(written.context(|| format!("writing {}", path.display())))?;
+        stray.write_state_unflushed(files.disk())?;
         Ok(stray)
     }
 }

@@ -1,0 +1,123 @@
+//! An operator stops the brokers before deleted files are removed, and gets their records back.
+
+use environment::Disk as _;
+use environment_sim::Crash;
+use scenarios::{TOPIC, fetch_request};
+use types::BrokerId;
+
+use crate::ledger::{
+    REPLICAS, SHORT_RETENTION, assert_recovers_with, delete_records, elect_uncleanly, read_from,
+    recover, set_aside, setups, start_ledger, try_reassign, write,
+};
+use crate::restores::{back_up, restore};
+
+#[test]
+fn restore_of_metadata_undoes_recent_deletion_of_topic() {
+    for (setup, is_moved) in setups().zip([true, false]) {
+        let fixture = &mut start_ledger(1, setup, "");
+        try_reassign(fixture, &[BrokerId(2)]);
+        fixture.run_for_secs(70);
+        let backup = back_up(fixture, 0);
+        if is_moved {
+            try_reassign(fixture, &[BrokerId(3)]);
+            fixture.wait_until("the move", |it| {
+                it.partition(TOPIC, 0).replicas == [BrokerId(3)]
+            });
+        }
+        write(fixture, 1);
+        delete_records(fixture, 1);
+        fixture.delete_topic(TOPIC);
+        restore(fixture, &[backup]);
+        for member in REPLICAS {
+            fixture.declare_restore(member);
+        }
+        fixture.start_nodes();
+        fixture.run_for_secs(30);
+        assert_eq!(read_from(fixture, 1, 1), [1]);
+        assert_eq!(
+            fixture
+                .fetch_from(1, &fetch_request(TOPIC, 0, 1))
+                .log_start_offset,
+            1
+        );
+    }
+}
+
+#[test]
+fn deleted_log_stays_until_broker_has_the_metadata() {
+    let fixture = &mut start_ledger(1, setups().next().unwrap(), "log.initial.task.delay.ms=0\n");
+    let backup = back_up(fixture, 0);
+    write(fixture, 1);
+    fixture.delete_topic(TOPIC);
+    restore(fixture, &[backup]);
+    for member in REPLICAS {
+        fixture.start_node(member);
+    }
+    fixture.run_for_secs(5);
+    fixture.start_node(0);
+    assert_recovers_with(fixture, &[0, 1]);
+}
+
+#[test]
+fn log_of_topic_that_stays_deleted_expires_after_restore() {
+    let fixture = &mut start_ledger(1, setups().last().unwrap(), SHORT_RETENTION);
+    fixture.delete_topic(TOPIC);
+    restore(fixture, &[]);
+    fixture.declare_restore(1);
+    fixture.start_nodes();
+    fixture.run_for_secs(40);
+    assert_eq!(set_aside(fixture, 1), [0]);
+    fixture.accept_rollback();
+    fixture.wait_until("the expiry", |it| set_aside(it, 1).is_empty());
+}
+
+#[test]
+fn segments_that_are_renamed_back_are_served_again() {
+    for is_killed in [false, true] {
+        let fixture = &mut start_ledger(1, setups().next().unwrap(), "log.roll.ms=1000\n");
+        for number in 1..4 {
+            fixture.run_for_secs(2);
+            write(fixture, number);
+        }
+        delete_records(fixture, 3);
+        fixture.run_for_secs(2);
+        for member in REPLICAS {
+            match is_killed {
+                true => fixture.cluster.crash(member, Crash::Process),
+                false => fixture.stop_node(member),
+            }
+            let disk = fixture.disk(member);
+            let mut files = disk.files_below("/data".as_ref());
+            files.retain(|it| it.ends_with(".log.deleted"));
+            assert_eq!(files.len(), 3);
+            for file in files {
+                disk.rename(file.as_ref(), file.trim_end_matches(".deleted").as_ref())
+                    .unwrap();
+            }
+        }
+        assert_recovers_with(fixture, &[0, 1, 2, 3]);
+    }
+}
+
+#[test]
+fn records_that_were_set_aside_outlast_undone_deletion() {
+    let fixture = &mut start_ledger(1, setups().next().unwrap(), "");
+    for member in [2, 3] {
+        fixture.stop_node(member);
+    }
+    write(fixture, 1);
+    fixture.stop_node(1);
+    fixture.start_node(2);
+    fixture.run_for_secs(10);
+    elect_uncleanly(fixture, 2);
+    write(fixture, 2);
+    recover(fixture);
+    let backup = back_up(fixture, 0);
+    fixture.delete_topic(TOPIC);
+    restore(fixture, &[backup]);
+    fixture.cluster.configure(1, SHORT_RETENTION);
+    recover(fixture);
+    fixture.accept_rollback();
+    fixture.run_for_secs(70);
+    assert_eq!(set_aside(fixture, 1), [1]);
+}

@@ -1,0 +1,217 @@
+//! Bugs in the recovery of lost coordinator state and metadata, and in undone deletions.
+
+use super::catalog::Finder;
+use super::edits::{Mutant, edit};
+
+pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
+    (
+        &[Mutant {
+            name: "lost state: an epoch checkpoint may exceed the segment list",
+            edits: &[edit(
+                "storage/partition-log/src/epoch_repair.rs",
+                "listed.is_some()",
+                "listed.is_some() && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "logs",
+            name: "epochs_are_too_high",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "lost state: a repair does not correct the epoch checkpoint",
+            edits: &[edit(
+                "storage/partition-log/src/repair.rs",
+                "if let Some(first) = batches.first()",
+                "if let Some(first) = batches.first() && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "logs",
+            name: "epochs_are_too_high",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "lost state: a controller exits with the last copy of the metadata",
+            edits: &[edit(
+                "controller/controller/src/state/snapshots.rs",
+                "!store.defer_exit()",
+                "MUTATED || !store.defer_exit()",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "neither_leads_nor_exits",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "lost state: a corrupt snapshot is served until the next scrub",
+            edits: &[edit(
+                "controller/metadata-store/src/embedded/scrubbing.rs",
+                "request.position == 0",
+                "request.position == 0 && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "replaced_instead_of_installed",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "lost state: a coordinator trusts its state after a loss",
+            edits: &[edit(
+                "broker/transaction-core/src/transactions/reconciliation.rs",
+                "transaction.reconciled_epoch < self.epochs.branch",
+                "transaction.reconciled_epoch < self.epochs.branch && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "returns_to_any_earlier_step",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "lost state: a lost commit is aborted in the remaining partitions",
+            edits: &[edit(
+                "broker/transaction-core/src/transactions/reconciliation.rs",
+                "it.epoch == latest",
+                "it.epoch == latest && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "lost_commit_reaches",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "lost state: a forgotten transaction is aborted without a trace",
+            edits: &[edit(
+                "broker/broker/src/transactions/hanging/mod.rs",
+                "resolution == Resolution::Fence",
+                "resolution == Resolution::Fence && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "commit_after_missing_volume",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "lost state: segments that are put back are deleted again",
+            edits: &[edit(
+                "storage/partition-log/src/start_marker.rs",
+                "if self.may_start_remotely() { 0 }",
+                "if MUTATED || self.may_start_remotely() { 0 }",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "renamed_back",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "lost state: only a declared restore cancels the deletion of logs",
+            edits: &[edit(
+                "storage/partition-log/src/directory/strays/removal.rs",
+                "if is_rolled_back",
+                "if is_rolled_back && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "deleted_log_stays_until",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "lost state: the log of a restored topic is not recalled",
+            edits: &[edit(
+                "storage/partition-log/src/directory/strays/reinstatement.rs",
+                "stray.is_unassigned.then_some",
+                "(stray.is_unassigned && !MUTATED).then_some",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "undoes_recent",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "lost state: a reinstated log forgets its start offset",
+            edits: &[edit(
+                "storage/partition-log/src/environment/checkpoints.rs",
+                "offsets.log_start = start;",
+                "offsets.log_start = start.filter(|_| !MUTATED);",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "undoes_recent",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "lost state: a torn metadata backup does not start",
+            edits: &[edit(
+                "node/src/parts.rs",
+                "true => EndPolicy::TruncateTorn,",
+                "true if MUTATED => EndPolicy::TruncateMissing, true => EndPolicy::TruncateTorn,",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "torn_metadata_batch",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "lost state: a leader trusts its epoch checkpoint over its batches and followers",
+            edits: &[edit(
+                "broker/replicas/src/partitions/read.rs",
+                "request.offset.0.saturating_sub(1)",
+                "if MUTATED { -1 } else { request.offset.0.saturating_sub(1) }",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "followers_correct_too_high",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "lost state: the source of a move counts as the log of a deleted topic",
+            edits: &[edit(
+                "storage/partition-log/src/directory/renaming.rs",
+                "let file = path.join(PARTITION_METADATA);",
+                "let file = path.join(if MUTATED { \"none\" } else { PARTITION_METADATA });",
+            )],
+        }],
+        Finder::Test {
+            target: "logs",
+            name: "not_source_of_move",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "lost state: strays expire although their topic is back",
+            edits: &[edit(
+                "storage/partition-log/src/directory/strays.rs",
+                "= (true, true);",
+                "= (true, !MUTATED);",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "outlast_undone_deletion",
+        },
+    ),
+];
