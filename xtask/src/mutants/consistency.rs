@@ -122,7 +122,7 @@ pub(super) const CONSISTENCY: &[Mutant] = &[
             VERDICT,
             "\"Empty\" | \"CompleteAbort\" | \"CompleteCommit\" | \"Dead\" => ABORT,",
             "\"CompleteCommit\" if MUTATED && epoch.0.checked_add(1) == \
-             Some(state.producer_epoch) => Verdict::Hanging { committed: true },\n\"Empty\" | \
+             Some(state.producer_epoch) => Verdict::Hanging(Resolution::Commit),\n\"Empty\" | \
              \"CompleteAbort\" | \"CompleteCommit\" | \"Dead\" => ABORT,",
         )],
     },

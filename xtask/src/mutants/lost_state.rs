@@ -214,4 +214,18 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "outlast_undone_deletion",
         },
     ),
+    (
+        &[Mutant {
+            name: "lost state: offsets stay deleted although their topic is back",
+            edits: &[edit(
+                "broker/group-core/src/offsets/deleted_topics.rs",
+                "if value.is_of_deleted_topic()",
+                "if value.is_of_deleted_topic() && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "offsets_return_with",
+        },
+    ),
 ];

@@ -105,7 +105,13 @@ impl GroupRecord {
                 ..
             } => {
                 let metadata = value.as_ref().map_or(0, |value| value.metadata.len());
-                OVERHEAD_BYTES + group.as_str().len() + topic.as_str().len() + metadata
+                // An expiry time needs a second value.
+                let values = 1 + usize::from(
+                    value
+                        .as_ref()
+                        .is_some_and(|it| it.expire_timestamp.is_some()),
+                );
+                values * OVERHEAD_BYTES + group.as_str().len() + topic.as_str().len() + metadata
             }
             Self::Group { group, value } => {
                 let members = value.iter().flat_map(|value| &value.members);

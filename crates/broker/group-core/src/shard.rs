@@ -50,11 +50,12 @@ impl Groups {
 
     /// Applies a record during loading. If a group ID has records of several types, the last value
     /// decides, because the tombstones between them may be missing.
-    fn replay_committed(&mut self, record: &GroupRecord) {
+    pub(crate) fn replay_committed(&mut self, record: &GroupRecord) {
         match record {
             GroupRecord::Offset { .. } => {
                 self.ensure_group_exists(record, None);
                 self.offsets.replay(record, RecordOrigin::Log);
+                self.offsets.deleted.replay(record);
             }
             GroupRecord::Group {
                 group,
@@ -133,6 +134,7 @@ impl Shard for Groups {
     /// downgraded without a complete assignment.
     fn on_loaded(&mut self, step: &mut Step<'_, Self>) {
         self.next_expiry_check = step.now.instant + self.settings.offsets_retention_check_interval;
+        self.restore_deleted_offsets(step);
         let ids: Vec<GroupId> = self.groups.keys().cloned().collect();
         for id in ids {
             let Some(mut group) = self.group_step(&id, step) else {

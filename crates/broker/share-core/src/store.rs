@@ -4,7 +4,7 @@
 //! That topic is not compacted. Instead, the coordinator periodically writes a snapshot of every
 //! share partition, and the records before those snapshots are then deleted.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -39,6 +39,11 @@ pub trait ClusterTopics: Send + Sync {
     /// Returns whether a topic may be absent only because the metadata was restored.
     fn may_lack_topics(&self) -> bool {
         false
+    }
+
+    /// Returns the number of the latest restore, or 0. Later state epochs are above it.
+    fn last_rollback(&self) -> i32 {
+        0
     }
 }
 
@@ -162,6 +167,8 @@ pub struct ShareStates {
     settings: StoreSettings,
     topics: Option<Arc<dyn ClusterTopics>>,
     entries: BTreeMap<ShareKey, Entry>,
+    /// The topics that were deleted as of the last periodic check.
+    deleted_topics: BTreeSet<TopicId>,
     written_batches: u64,
     committed_batches: u64,
     /// Number of records in the log, as far as they are known to remain there.
@@ -178,6 +185,7 @@ impl ShareStates {
             settings,
             topics: None,
             entries: BTreeMap::new(),
+            deleted_topics: BTreeSet::new(),
             written_batches: 0,
             committed_batches: 0,
             record_count: 0,
@@ -235,6 +243,18 @@ impl ShareStates {
                 && [Offset::NONE, entry.initial_offset].contains(&start_offset)
         };
         if self.entries.get(&key).is_some_and(is_duplicate) {
+            return Ok(None);
+        }
+        // After a restore, the group may only have forgotten the partition.
+        let rollback = self.topics.as_ref().map_or(0, |it| it.last_rollback());
+        if let Some(current) =
+            current.filter(|it| start_offset == Offset::NONE && it.state_epoch < rollback)
+        {
+            let snapshot = Snapshot {
+                state_epoch,
+                ..current.successor(step.now.wall)
+            };
+            step.append(vec![StateRecord::Snapshot(key, Some(snapshot))]);
             return Ok(None);
         }
         let snapshot = Snapshot {
@@ -378,11 +398,16 @@ impl ShareStates {
         topics.is_some_and(|topics| topics.partition_count(key.topic) == 0)
     }
 
-    /// Deletes the state of deleted topics.
-    pub fn delete_orphans(&self, step: &mut Step<'_, Self>) {
+    /// Deletes the state of topics that were deleted before the last check. Until then, a restore
+    /// can undo their deletion.
+    fn delete_orphans(&mut self, step: &mut Step<'_, Self>) {
         let orphans = self.entries.keys().filter(|key| self.is_orphaned(key));
-        let tombstones = orphans.map(|key| StateRecord::Snapshot(key.clone(), None));
+        let expired = orphans
+            .clone()
+            .filter(|key| self.deleted_topics.contains(&key.topic));
+        let tombstones = expired.map(|key| StateRecord::Snapshot(key.clone(), None));
         step.append_in_order(split_into_batches(tombstones));
+        self.deleted_topics = orphans.map(|key| key.topic).collect();
     }
 
     /// Returns whether [`Self::take_prune_request`] or [`Self::take_obsolete_end`] has a result.
@@ -404,8 +429,7 @@ impl ShareStates {
     /// exceed the current log end offset.
     pub fn write_snapshots(&mut self, log_end: Offset, step: &mut Step<'_, Self>) {
         let records = self.entries.iter().map(|(key, entry)| {
-            let state = (!self.is_orphaned(key)).then(|| entry.state.successor(step.now.wall));
-            StateRecord::Snapshot(key.clone(), state)
+            StateRecord::Snapshot(key.clone(), Some(entry.state.successor(step.now.wall)))
         });
         let batches = split_into_batches(records);
         self.pruning = Pruning::Writing(log_end, self.written_batches + batches.len() as u64);
@@ -508,9 +532,8 @@ impl Shard for ShareStates {
         let is_worthwhile = self.record_count > 0 && self.record_count >= 2 * self.entries.len();
         if self.pruning == Pruning::Idle && is_worthwhile {
             self.pruning = Pruning::Due;
-        } else {
-            self.delete_orphans(step);
         }
+        self.delete_orphans(step);
     }
 
     fn on_written(&mut self, records: &[StateRecord]) {

@@ -9,6 +9,9 @@ use crate::ledger::{
     REPLICAS, SHORT_RETENTION, assert_recovers_with, delete_records, elect_uncleanly, read_from,
     recover, set_aside, setups, start_ledger, try_reassign, write,
 };
+use crate::restored_groups::{
+    all_offsets_request, commit_offset, committed_offset, start_with_group,
+};
 use crate::restores::{back_up, restore};
 
 #[test]
@@ -120,4 +123,32 @@ fn records_that_were_set_aside_outlast_undone_deletion() {
     fixture.accept_rollback();
     fixture.run_for_secs(70);
     assert_eq!(set_aside(fixture, 1), [1]);
+}
+
+#[test]
+fn offsets_return_with_their_topic() {
+    for is_recreated in [false, true] {
+        let fixture = &mut start_with_group(1, setups().next().unwrap());
+        let backup = back_up(fixture, 0);
+        commit_offset(fixture, 1);
+        fixture.delete_topic(TOPIC);
+        fixture.run_for_secs(1);
+        assert!(
+            fixture
+                .send_to(1, 7, &all_offsets_request())
+                .topics
+                .is_empty()
+        );
+        if is_recreated {
+            fixture.create_assigned_topic(TOPIC, &[&[3]], &[]);
+            commit_offset(fixture, 0);
+        }
+        restore(fixture, &[backup]);
+        recover(fixture);
+        assert_eq!(committed_offset(fixture).0, 1);
+        write(fixture, 1);
+        commit_offset(fixture, 2);
+        back_up(fixture, 1);
+        assert_eq!(committed_offset(fixture).0, 2);
+    }
 }

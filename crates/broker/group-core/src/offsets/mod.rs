@@ -1,5 +1,6 @@
 //! Committed offsets and pending offset writes of all groups of a coordinator.
 
+mod deleted_topics;
 mod expiry;
 mod history;
 mod progress;
@@ -13,6 +14,7 @@ use types::{PartitionIndex, TopicName};
 
 use crate::{CommittedOffset, FetchedOffset, FetchedTopic, GroupId, GroupRecord, TopicToFetch};
 
+use deleted_topics::DeletedOffsets;
 pub use history::{EpochEnd, OffsetHistory};
 pub(crate) use requests::CommitKind;
 use transactions::TransactionalOffsets;
@@ -48,6 +50,7 @@ pub(crate) type GroupOffsets = BTreeMap<TopicName, BTreeMap<PartitionIndex, Offs
 pub(crate) struct Offsets {
     groups: BTreeMap<GroupId, GroupOffsets>,
     transactions: TransactionalOffsets,
+    pub(crate) deleted: DeletedOffsets,
     /// Sequence number of the last replayed record.
     last_sequence: u64,
 }

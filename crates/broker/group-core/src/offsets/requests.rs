@@ -223,19 +223,6 @@ impl Groups {
         }
         Ok(())
     }
-
-    /// Deletes all offsets of deleted topics.
-    pub fn topics_deleted(&mut self, topics: &[TopicName], step: &mut Step<'_, Self>) {
-        let mut records = Vec::new();
-        for (group, offsets) in self.offsets.groups() {
-            for topic in topics {
-                let slots = offsets.get(topic).into_iter().flatten();
-                records.extend(slots.map(|(partition, _)| tombstone(group, topic, *partition)));
-            }
-        }
-        append_in_batches(records, step);
-        self.forget_deleted_share_topics(step);
-    }
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]

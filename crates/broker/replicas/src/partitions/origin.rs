@@ -266,8 +266,7 @@ impl Replicas {
         }
         for topic in undeleted {
             tracing::warn!(%topic,
-                "a restore has undone the deletion of a topic, but not of its groups' offsets: \
-                 run `highwater group reset-offsets` before its consumers start");
+                "a restore has undone the deletion of a topic: keeping its logs");
         }
     }
 }

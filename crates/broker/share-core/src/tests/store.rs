@@ -186,16 +186,43 @@ fn records_are_obsolete_only_after_the_snapshots_are_committed() {
 }
 
 #[test]
-fn state_of_deleted_topic_is_removed() {
+fn state_of_deleted_topic_is_removed_at_second_check() {
     let mut fixture = Fixture::initialized();
-    fixture.0.execute(NOW, &mut fixture.1, |states, step| {
-        states.set_topics(Arc::new(EveryTopic(0)));
-        states.delete_orphans(step);
+    fixture.0.execute(NOW, &mut fixture.1, |states, _| {
+        states.set_topics(Arc::new(EveryTopic(0)))
     });
-    assert_eq!(
-        fixture.1.records.last(),
-        Some(&StateRecord::Snapshot(key(), None))
-    );
+    for (instant, is_removed) in [(Instant(10), false), (Instant(20), true)] {
+        fixture.0.tick(Now { instant, ..NOW }, &mut fixture.1);
+        assert_eq!(
+            fixture.1.records.last() == Some(&StateRecord::Snapshot(key(), None)),
+            is_removed
+        );
+    }
+}
+
+#[test]
+fn first_initialization_after_restore_keeps_the_progress() {
+    struct Restored;
+    impl ClusterTopics for Restored {
+        fn partition_count(&self, _: TopicId) -> usize {
+            1
+        }
+
+        fn last_rollback(&self) -> i32 {
+            100
+        }
+    }
+    let mut fixture = Fixture::initialized();
+    fixture.write((2, 0), 9, ACCEPTED).unwrap();
+    for (state_epoch, start) in [(101, 9), (102, -1)] {
+        fixture
+            .run(|it, step| {
+                it.set_topics(Arc::new(Restored));
+                it.initialize(key(), state_epoch, Offset::NONE, LeaderEpoch(0), step)
+            })
+            .unwrap();
+        assert_eq!(fixture.read(0).0, start);
+    }
 }
 
 #[test]

@@ -58,7 +58,7 @@ fn encode_offset(offset: &CommittedOffset) -> Result<Bytes, EncodeError> {
     value.expire_timestamp = expiry.0;
     let expiring = encode_value(&value, OFFSET_COMMIT_EXPIRING_VERSION)?;
     // A very large commit has no history, so that it fits into one batch.
-    if offset.history.log.is_none() {
+    if offset.history.log.is_none() && !offset.is_of_deleted_topic() {
         return Ok(expiring);
     }
     // That version has no tagged fields, so they follow in a second value, which Kafka ignores.

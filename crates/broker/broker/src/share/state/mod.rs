@@ -7,7 +7,6 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use codec::{DecodeError, EncodeError, Reader};
-use coordinator_core::Step;
 use metadata::internal_topics::SHARE_GROUP_STATE;
 use metadata::{Delta, Image};
 use protocol::records::share::{share_snapshot, share_update};
@@ -21,7 +20,7 @@ use settings::BrokerConfig;
 use share_core::{
     ClusterTopics, ShareKey, ShareStates, Snapshot, StateRecord, StateUpdate, StoreSettings,
 };
-use types::{LeaderEpoch, LogBranches, Offset, PartitionIndex, Timestamp, TopicId, TopicName};
+use types::{LeaderEpoch, LogBranches, Offset, PartitionIndex, Timestamp, TopicId};
 
 use crate::coordinator::{CoordinatorRuntime, StorageConfig, StoredShard};
 use crate::records::delete_records::delete_below;
@@ -78,6 +77,10 @@ impl ClusterTopics for KnownTopics {
     fn branches(&self, key: &ShareKey) -> LogBranches {
         let partition = self.0.partition(key.topic, key.partition);
         partition.map(|it| it.branches.clone()).unwrap_or_default()
+    }
+
+    fn last_rollback(&self) -> i32 {
+        self.0.last_rollback().0
     }
 
     fn may_lack_topics(&self) -> bool {
@@ -231,10 +234,6 @@ impl StoredShard for ShareStates {
 
     fn has_work(&self) -> bool {
         Self::has_work(self)
-    }
-
-    fn topics_deleted(&mut self, _: &[TopicName], step: &mut Step<'_, Self>) {
-        self.delete_orphans(step);
     }
 }
 
