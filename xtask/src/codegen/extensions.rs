@@ -178,6 +178,10 @@ const MARKER_POSITION: &str = "        TopicId uuid 1+ tag=18519@1+
         FirstEpoch int32 1+ tag=18523@1+
 ";
 
+const EPOCH_MARKERS: &str = "        HasCommittedPreviousEpoch bool 0+ tag=18519@0+
+        LastMarkerTimestamp int64 0+ tag=18520@0+ default=-1
+";
+
 const OUTCOME_QUERIES: &str = "  InDoubt []InDoubtQuery 0+ tag=18519@0+
     ProducerId int64 0+
     ProducerEpoch int16 0+
@@ -229,7 +233,7 @@ fn add_loss_fields(schemas: &mut Files) -> Result<(), String> {
         ),
         (
             "protocol/schemas/messages/describe_producers",
-            "        HasCommittedPreviousEpoch bool 0+ tag=18519@0+\n",
+            EPOCH_MARKERS,
             "        CurrentTxnStartOffset ",
         ),
         (

@@ -79,8 +79,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "lost state: a lost commit is aborted in the remaining partitions",
             edits: &[edit(
                 "broker/transaction-core/src/transactions/reconciliation.rs",
-                "it.epoch == latest",
-                "it.epoch == latest && !MUTATED",
+                "it.epoch > stored.producer.epoch",
+                "it.epoch > stored.producer.epoch && !MUTATED",
             )],
         }],
         Finder::Test {
@@ -226,6 +226,63 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         Finder::Test {
             target: "clusters",
             name: "offsets_return_with",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "lost state: a lost abort without an epoch bump goes unnoticed",
+            edits: &[edit(
+                "broker/transaction-core/src/transactions/reconciliation.rs",
+                "it.last_marker_at > stored.updated_at",
+                "it.last_marker_at > stored.updated_at && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "returns_to_any_earlier_step",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "lost state: the checkpoint deletes returned segments at the next start",
+            edits: &[edit(
+                "storage/partition-log/src/start_marker.rs",
+                ".set_log_start(self.partition(), start)",
+                ".set_log_start(self.partition(), if MUTATED { self.marked_start } else { start })",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "renamed_back",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "lost state: a transactional producer keeps its ID after a rollback",
+            edits: &[edit(
+                "broker/transaction-core/src/transaction.rs",
+                "self.producer.id < request.producer_id_min",
+                "self.producer.id < request.producer_id_min && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "restore_renews_producer_ids",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "lost state: a transaction waits for the offsets topic forever",
+            edits: &[edit(
+                "broker/broker/src/transactions/add_offsets_to_txn.rs",
+                "topic_creation::create_internal_topic(discovery, cx, CONSUMER_OFFSETS);",
+                "if !MUTATED { topic_creation::create_internal_topic(discovery, cx, \
+                 CONSUMER_OFFSETS); }",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "creates_their_topic",
         },
     ),
 ];

@@ -56,14 +56,6 @@ pub(super) const RESTORES: &[Mutant] = &[
         )],
     },
     Mutant {
-        name: "a transactional producer keeps its ID after a rollback",
-        edits: &[edit(
-            "broker/transaction-core/src/transaction.rs",
-            "self.producer.id < request.producer_id_min",
-            "self.producer.id < request.producer_id_min && !MUTATED",
-        )],
-    },
-    Mutant {
         name: "mistakes: a restored ISR counts as proof",
         edits: &[edit(
             "controller/controller-core/src/partitions/rollback.rs",

@@ -14,7 +14,6 @@ use crate::{State, Transaction, TransactionRecord};
 pub(crate) fn assert_transition(previous: Option<&Transaction>, record: &TransactionRecord) {
     let next = record.value.as_deref();
     let is_valid = match (previous, next) {
-        (Some(previous), Some(next)) if is_reconciliation(previous, next) => true,
         (Some(previous), Some(next)) => {
             is_valid_state_change(previous.state, next.state)
                 && is_valid_producer_change(previous, next)
@@ -31,11 +30,11 @@ pub(crate) fn assert_transition(previous: Option<&Transaction>, record: &Transac
     );
 }
 
-/// A reconciliation may skip lost transitions, but changes no recorded decision.
-fn is_reconciliation(previous: &Transaction, next: &Transaction) -> bool {
+/// Returns whether a reconciliation may do this. It skips lost transitions, but changes no recorded
+/// decision.
+pub(crate) fn is_reconciliation(previous: &Transaction, next: &Transaction) -> bool {
     let (old, new) = (previous.producer, next.producer);
-    next.reconciled_epoch > previous.reconciled_epoch
-        && !previous.state.is_ending()
+    !previous.state.is_ending()
         && new.id == old.id
         && (new.epoch > old.epoch
             || new.epoch == old.epoch && next.partitions.is_superset(&previous.partitions))

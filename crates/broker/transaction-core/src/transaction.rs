@@ -139,7 +139,6 @@ impl Transaction {
             producer,
             last_epoch,
             branch_epoch: new_id.map_or(self.branch_epoch, |(_, epoch)| epoch),
-            reconciled_epoch: new_id.map_or(self.reconciled_epoch, |(_, epoch)| epoch),
             timeout_ms: request.timeout_ms,
             partitions: BTreeSet::new(),
             started_at: Timestamp::NONE,

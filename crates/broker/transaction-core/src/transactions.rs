@@ -7,11 +7,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use coordinator_core::{Shard, Step, Ticket, WriteFailure};
-use types::{Instant, PartitionIndex, ProducerId, Timestamp, TopicId};
+use types::{Instant, LeaderEpoch, PartitionIndex, ProducerId, Timestamp, TopicId};
 
 use self::reconciliation::Reconciliation;
 use crate::ending::{CompletionBacklog, PendingCompletions};
-use crate::invariants::assert_transition;
+use crate::invariants::{assert_transition, is_reconciliation};
 use crate::outcomes::Outcomes;
 use crate::parked::{ParkedRequest, ParkedRequests};
 use crate::{
@@ -151,12 +151,12 @@ impl Transactions {
             let unused = Transaction::new_unused(self.next_producer_id()?, branch_epoch);
             return unused.initialized(request, None, now);
         };
-        // A new producer gets a new ID instead of waiting for the reconciliation.
-        if let Some(expected) = request.expected_producer {
-            self.check_reconciled(&request.id)?;
-            if !transaction.accepts_producer(expected) {
-                return Err(TransactionError::ProducerFenced);
-            }
+        self.check_reconciled(&request.id)?;
+        if request
+            .expected_producer
+            .is_some_and(|expected| !transaction.accepts_producer(expected))
+        {
+            return Err(TransactionError::ProducerFenced);
         }
         if transaction.state == State::Ongoing {
             // A fenced producer must not abort the transaction of its successor.
@@ -417,7 +417,18 @@ impl Transactions {
         id.ok_or(TransactionError::NoProducerId)
     }
 
-    fn build_record(&self, id: &TransactionalId, value: Option<Transaction>) -> TransactionRecord {
+    fn build_record(
+        &self,
+        id: &TransactionalId,
+        mut value: Option<Transaction>,
+    ) -> TransactionRecord {
+        if let Some(value) = &mut value
+            && value.reconciled_epoch == LeaderEpoch(0)
+            && self.needs_reconciliation(value)
+        {
+            // Zero is not stored, and would be inferred from the batch.
+            value.reconciled_epoch = LeaderEpoch::NONE;
+        }
         TransactionRecord {
             id: id.clone(),
             value: value.map(Arc::new),
@@ -461,7 +472,14 @@ impl Shard for Transactions {
 
     fn on_written(&mut self, records: &[TransactionRecord]) {
         for record in records {
-            assert_transition(self.get(record.id.as_str()), record);
+            let previous = self.get(record.id.as_str());
+            let outdated = previous.filter(|it| self.needs_reconciliation(it));
+            if !outdated
+                .zip(record.value.as_deref())
+                .is_some_and(|(old, new)| is_reconciliation(old, new))
+            {
+                assert_transition(previous, record);
+            }
             self.replay(record, None);
         }
     }

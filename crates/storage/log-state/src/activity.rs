@@ -15,8 +15,6 @@ pub(crate) struct Activity {
     /// The time of the first expiration check since the last write or since loading.
     idle_since: Option<Timestamp>,
     is_from_snapshot: bool,
-    /// Whether the last write was a commit marker that bumped the epoch.
-    pub(crate) has_committed_previous_epoch: bool,
 }
 
 impl Activity {
@@ -24,14 +22,12 @@ impl Activity {
     pub(crate) const WRITTEN: Self = Self {
         idle_since: None,
         is_from_snapshot: false,
-        has_committed_previous_epoch: false,
     };
 
     /// The producer was loaded from a snapshot, which does not record when it last wrote.
     pub(crate) const LOADED: Self = Self {
         idle_since: None,
         is_from_snapshot: true,
-        has_committed_previous_epoch: false,
     };
 
     /// Runs an expiration check, and returns whether the producer has expired.

@@ -10,6 +10,7 @@
 
 mod aborted;
 mod activity;
+mod epoch_markers;
 mod leader_epochs;
 mod producer_entry;
 mod producers;
@@ -22,6 +23,7 @@ pub use aborted::{
     ABORTED_TRANSACTION_LEN, AbortedSearchResult, AbortedTransaction, decode_transaction_index,
     search_aborted,
 };
+pub use epoch_markers::EpochMarkers;
 pub use leader_epochs::{EpochEnd, EpochStart, LeaderEpochs};
 pub use producer_entry::ProducerView;
 pub use producers::{CompletedTransaction, Producers, TransactionEnd};

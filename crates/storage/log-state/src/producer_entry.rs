@@ -5,6 +5,7 @@ use std::collections::VecDeque;
 use types::{Offset, ProducerEpoch, ProducerId, Timestamp};
 
 use crate::activity::Activity;
+use crate::epoch_markers::EpochMarkers;
 use crate::sequence::{AppendOrigin, ProducerAppend, SequenceError, SequenceOutcome};
 
 /// Number of batches retained per producer: the maximum that an idempotent producer may have in
@@ -49,6 +50,7 @@ pub(crate) struct ProducerEntry {
     pub(crate) transaction_first_offset: Option<Offset>,
     pub(crate) batches: VecDeque<BatchMetadata>,
     pub(crate) activity: Activity,
+    pub(crate) markers: EpochMarkers,
 }
 
 impl ProducerEntry {
@@ -60,6 +62,7 @@ impl ProducerEntry {
             transaction_first_offset: None,
             batches: VecDeque::new(),
             activity: Activity::WRITTEN,
+            markers: EpochMarkers::UNKNOWN,
         }
     }
 
@@ -147,6 +150,7 @@ impl ProducerEntry {
     pub(crate) fn set_epoch(&mut self, epoch: ProducerEpoch) {
         if epoch != self.epoch {
             self.batches.clear();
+            self.markers = EpochMarkers::UNKNOWN;
             self.epoch = epoch;
         }
     }
@@ -175,6 +179,7 @@ impl ProducerEntry {
             last_timestamp: self.last_timestamp,
             coordinator_epoch: self.coordinator_epoch,
             transaction_first_offset: self.transaction_first_offset,
+            markers: self.markers,
         }
     }
 }
@@ -195,4 +200,5 @@ pub struct ProducerView {
     pub coordinator_epoch: i32,
     /// First offset of the open transaction, if any.
     pub transaction_first_offset: Option<Offset>,
+    pub markers: EpochMarkers,
 }

@@ -182,18 +182,16 @@ impl Producers {
             .entries
             .entry(end.producer_id)
             .or_insert_with(|| ProducerEntry::new(end.producer_epoch));
-        let ends_previous_epoch = match entry.transaction_first_offset {
-            Some(_) => entry.epoch.0.checked_add(1) == Some(end.producer_epoch.0),
-            // The marker may be a retry.
-            None => {
-                entry.epoch == end.producer_epoch && entry.activity.has_committed_previous_epoch
-            }
-        };
+        let bump = i32::from(end.producer_epoch.0) - i32::from(entry.epoch.0);
         entry.set_epoch(end.producer_epoch);
+        match entry.transaction_first_offset.map(|_| bump) {
+            Some(0) => entry.markers.last_marker_at = end.timestamp,
+            Some(1) => entry.markers.has_committed_previous_epoch = end.committed,
+            _ => {}
+        }
         entry.coordinator_epoch = end.coordinator_epoch;
         entry.last_timestamp = end.timestamp;
         entry.activity = Activity::WRITTEN;
-        entry.activity.has_committed_previous_epoch = end.committed && ends_previous_epoch;
         let remaining = entry.transaction_first_offset.take();
         if let Some(first_offset) = remaining {
             let removed = self.ongoing.remove(&first_offset);
@@ -219,15 +217,6 @@ impl Producers {
             aborted: !end.committed,
             last_stable_offset: next.unwrap_or_else(|| offset.next()),
         })
-    }
-
-    /// Returns whether the producer's last write is known to be a commit marker that bumped its
-    /// epoch. Snapshots do not record this.
-    #[must_use]
-    pub fn has_committed_previous_epoch(&self, id: ProducerId) -> bool {
-        self.entries
-            .get(&id)
-            .is_some_and(|it| it.activity.has_committed_previous_epoch)
     }
 
     /// Returns the first offset of the oldest transaction that is open or whose marker is not

@@ -5,6 +5,7 @@ use std::collections::VecDeque;
 use types::{Offset, ProducerEpoch, ProducerId, Timestamp};
 
 use crate::activity::Activity;
+use crate::epoch_markers::EpochMarkers;
 use crate::producer_entry::{BatchMetadata, ProducerEntry};
 use crate::producers::Producers;
 
@@ -164,6 +165,7 @@ impl Producers {
                     transaction_first_offset,
                     batches,
                     activity: Activity::LOADED,
+                    markers: EpochMarkers::UNKNOWN,
                 },
             );
         }

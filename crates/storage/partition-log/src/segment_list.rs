@@ -180,8 +180,15 @@ impl PartitionLog {
         if let Some(first) = sizes.keys().next().filter(|_| restart != Restart::Unclean) {
             let bases = self.segments.iter().map(|it| it.base);
             comparison.suspect.extend(bases.take_while(|it| it < first));
-            comparison.returned_prefix = comparison.suspect.len();
+        } else if restart != Restart::Unclean && !self.may_start_remotely() {
+            // Renaming all `.deleted` files has removed the list.
+            let deleted = self
+                .segments
+                .windows(2)
+                .take_while(|it| it[1].base <= self.marked_start);
+            comparison.suspect.extend(deleted.map(|it| it[0].base));
         }
+        comparison.returned_prefix = comparison.suspect.len();
         // A machine crash may have undone a truncation, and the removal of the list with it.
         let trusted_end = match restart.may_have_lost_writes() {
             true => self

@@ -65,6 +65,10 @@ impl PartitionLog {
         is_former_branch: bool,
     ) -> Result<(Offset, Option<Offset>), LogError> {
         if let Some(start) = self.start_of_returned_segments(listing.listed.returned_prefix)? {
+            // The segment list is about to change, so the next start would trust the checkpoint.
+            self.files
+                .environment
+                .set_log_start(self.partition(), start)?;
             return Ok((start, None));
         }
         let environment = &self.files.environment;

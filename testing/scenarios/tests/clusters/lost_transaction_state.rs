@@ -5,7 +5,7 @@ use protocol::ErrorCode;
 use protocol::messages::add_partitions_to_txn::{
     AddPartitionsToTxnRequest, AddPartitionsToTxnTopic,
 };
-use scenarios::{Fixture, TxnResult, end_txn_request, fetch_request};
+use scenarios::{Fixture, TxnResult, end_txn_request, sized_fetch_request};
 
 use crate::ledger::{recover, setups, start_ledger};
 use crate::restored_transactions::{begin, produce_request};
@@ -71,27 +71,29 @@ impl Producer {
     }
 }
 
-/// Checks that all topics have no open transaction, and the same aborted ones.
-fn assert_ended(fixture: &mut Fixture, aborted_offsets: &[i64]) {
-    for (topic, leader) in TOPICS {
-        let mut request = fetch_request(topic, 0, 0);
-        request.isolation_level = 1;
-        let response = fixture.fetch_from(leader, &request);
-        assert_eq!(
-            response.last_stable_offset, response.high_watermark,
-            "{topic}"
-        );
-        let aborted = response.aborted_transactions.iter().flatten();
-        assert_eq!(
-            Vec::from_iter(aborted.map(|it| it.first_offset)),
-            aborted_offsets,
-            "{topic}"
-        );
-    }
+/// Checks that a topic has no open transaction, and returns where the aborted ones begin.
+fn aborted_offsets(fixture: &mut Fixture, (topic, leader): (&str, usize)) -> Vec<i64> {
+    let mut request = sized_fetch_request(topic, 0, 0, 1 << 20);
+    request.isolation_level = 1;
+    let response = fixture.fetch_from(leader, &request);
+    assert_eq!(
+        response.last_stable_offset, response.high_watermark,
+        "{topic}"
+    );
+    response
+        .aborted_transactions
+        .iter()
+        .flatten()
+        .map(|it| it.first_offset)
+        .collect()
+}
+
+fn assert_ended(fixture: &mut Fixture, aborted: &[i64]) {
+    assert_eq!(TOPICS.map(|it| aborted_offsets(fixture, it)), [aborted; 2]);
 }
 
 #[test]
-fn producer_continues_after_coordinator_returns_to_any_earlier_step() {
+fn transactions_stay_atomic_after_coordinator_returns_to_any_earlier_step() {
     for (bumps_epoch, restored_at) in (0..6).flat_map(|it| [(false, it), (true, it)]) {
         for copied_at in 0..=restored_at {
             println!("epoch bump: {bumps_epoch}, from step {restored_at} to {copied_at}");
@@ -104,6 +106,14 @@ fn producer_continues_after_coordinator_returns_to_any_earlier_step() {
                     fixture.disk(COORDINATOR).restore(&copies[copied_at]);
                     recover(fixture);
                     fixture.run_for_secs(5);
+                    // The producer continues unless its abort is lost.
+                    if copied_at < 3 && step >= 3 {
+                        assert_eq!(
+                            producer.end(fixture, TxnResult::Commit),
+                            ErrorCode::ProducerFenced.code()
+                        );
+                        break;
+                    }
                 }
                 match step {
                     2 => assert_eq!(producer.end(fixture, TxnResult::Abort), 0),
@@ -111,7 +121,13 @@ fn producer_continues_after_coordinator_returns_to_any_earlier_step() {
                     _ => producer.send(fixture, TOPICS[step % 3]),
                 }
             }
-            assert_ended(fixture, &[0]);
+            for (index, topic) in TOPICS.into_iter().enumerate() {
+                let is_second_aborted = copied_at < 3 && restored_at > 3 + index;
+                assert_eq!(
+                    aborted_offsets(fixture, topic)[..],
+                    [0, 2][..=usize::from(is_second_aborted)]
+                );
+            }
         }
     }
 }

@@ -6,6 +6,7 @@ use bytes::Bytes;
 use environment::Disk as _;
 use environment_sim::Crash;
 use protocol::ErrorCode;
+use protocol::messages::add_offsets_to_txn::AddOffsetsToTxnRequest;
 use protocol::messages::find_coordinator::FindCoordinatorResponse;
 use records::{BatchBuilder, Compression};
 use scenarios::{
@@ -213,4 +214,18 @@ fn producer_id_expiration_can_be_changed_without_restart() {
     assert_eq!(write(&mut fixture, 100), gap);
     fixture.set_cluster_default("producer.id.expiration.ms", "1000");
     assert_eq!(write(&mut fixture, 100), 0);
+}
+
+#[test]
+fn adding_offsets_to_transaction_creates_their_topic() {
+    let mut fixture = Fixture::start_new(Layout::Combined(3), "");
+    let request = AddOffsetsToTxnRequest {
+        transactional_id: "app".into(),
+        group_id: "group".into(),
+        ..AddOffsetsToTxnRequest::default()
+    };
+    fixture.send(3, &request);
+    fixture.wait_until("the topic", |it| {
+        it.image().topic("__consumer_offsets").is_some()
+    });
 }

@@ -471,6 +471,12 @@ fn unclean_election_waits_for_replica_that_is_leaving_isr() {
 #[test]
 fn followers_correct_too_high_epoch_in_checkpoint_of_leader() {
     let fixture = &mut start_ledger(1, setups().next().unwrap(), "");
+    for _ in 0..2 {
+        for member in [3, 2, 1] {
+            fixture.stop_node(member);
+        }
+        recover(fixture);
+    }
     for member in [3, 2, 1] {
         fixture.stop_node(member);
     }

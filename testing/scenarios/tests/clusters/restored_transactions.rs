@@ -214,3 +214,19 @@ fn partitions_cannot_be_added_to_topics_of_coordinators() {
         );
     }
 }
+
+#[test]
+fn restore_renews_producer_ids_of_coordinator_that_kept_running() {
+    let fixture = &mut start_ledger(
+        1,
+        setups().next().unwrap(),
+        "transaction.state.log.min.isr=1\n",
+    );
+    fixture.create_assigned_topic("__transaction_state", &[&[2]], &[]);
+    fixture.create_assigned_topic("sole", &[&[3]], &[]);
+    let id = begin(fixture, "sole");
+    declare_restore(fixture, 2);
+    let new_id = begin(fixture, "sole");
+    assert_ne!(new_id, id);
+    assert_eq!(commit(fixture, "sole", new_id), 0);
+}

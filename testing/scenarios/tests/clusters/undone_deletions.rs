@@ -6,8 +6,8 @@ use scenarios::{TOPIC, fetch_request};
 use types::BrokerId;
 
 use crate::ledger::{
-    REPLICAS, SHORT_RETENTION, assert_recovers_with, delete_records, elect_uncleanly, read_from,
-    recover, set_aside, setups, start_ledger, try_reassign, write,
+    REPLICAS, SHORT_RETENTION, assert_recovers_with, delete_records, elect_uncleanly, leader,
+    read_from, recover, set_aside, setups, start_ledger, try_reassign, write,
 };
 use crate::restored_groups::{
     all_offsets_request, commit_offset, committed_offset, start_with_group,
@@ -76,7 +76,11 @@ fn log_of_topic_that_stays_deleted_expires_after_restore() {
 
 #[test]
 fn segments_that_are_renamed_back_are_served_again() {
-    for is_killed in [false, true] {
+    for (is_killed, suffix) in [
+        (false, ".log.deleted"),
+        (true, ".log.deleted"),
+        (false, ".deleted"),
+    ] {
         let fixture = &mut start_ledger(1, setups().next().unwrap(), "log.roll.ms=1000\n");
         for number in 1..4 {
             fixture.run_for_secs(2);
@@ -91,14 +95,23 @@ fn segments_that_are_renamed_back_are_served_again() {
             }
             let disk = fixture.disk(member);
             let mut files = disk.files_below("/data".as_ref());
-            files.retain(|it| it.ends_with(".log.deleted"));
-            assert_eq!(files.len(), 3);
+            files.retain(|it| it.ends_with(suffix));
+            assert!(files.len() >= 3);
             for file in files {
                 disk.rename(file.as_ref(), file.trim_end_matches(".deleted").as_ref())
                     .unwrap();
             }
         }
-        assert_recovers_with(fixture, &[0, 1, 2, 3]);
+        for _ in 0..2 {
+            assert_recovers_with(fixture, &[0, 1, 2, 3]);
+            assert_eq!(
+                read_from(fixture, leader(fixture).unwrap(), 0),
+                [0, 1, 2, 3]
+            );
+            for member in REPLICAS {
+                fixture.cluster.crash(member, Crash::Process);
+            }
+        }
     }
 }
 

@@ -119,17 +119,7 @@ fn check_topic_api(check: &mut ApiCheck<'_>, name: &str) -> bool {
             };
             check.send(3, &request, TOPIC_DENIED);
         }
-        ApiKey::DescribeProducers => {
-            let topics = vec![describe_producers::TopicRequest {
-                name: name.into(),
-                partition_indexes: vec![0],
-            }];
-            let request = describe_producers::DescribeProducersRequest {
-                producer_ids: Vec::new(),
-                topics,
-            };
-            check.send(0, &request, TOPIC_DENIED);
-        }
+        ApiKey::DescribeProducers => check_describe_producers(check, name),
         ApiKey::DescribeTopicPartitions => {
             let topics = vec![describe_topic_partitions::TopicRequest { name: name.into() }];
             let request = describe_topic_partitions::DescribeTopicPartitionsRequest {
@@ -141,6 +131,24 @@ fn check_topic_api(check: &mut ApiCheck<'_>, name: &str) -> bool {
         _ => return false,
     }
     true
+}
+
+/// Naming producers, as a coordinator does, gives a client no further access.
+fn check_describe_producers(check: &mut ApiCheck<'_>, name: &str) {
+    for producer_ids in [vec![], vec![7]] {
+        let topics = vec![describe_producers::TopicRequest {
+            name: name.into(),
+            partition_indexes: vec![0],
+        }];
+        check.send(
+            0,
+            &describe_producers::DescribeProducersRequest {
+                topics,
+                producer_ids,
+            },
+            TOPIC_DENIED,
+        );
+    }
 }
 
 fn check_offset_api(check: &mut ApiCheck<'_>) -> bool {

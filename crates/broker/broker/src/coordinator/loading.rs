@@ -120,7 +120,8 @@ impl<S: StoredShard> ShardLoader<S> {
                 let is_committed = kind == Some(ControlRecordType::Commit);
                 self.shard
                     .on_transaction_end(header.producer_id, is_committed);
-            } else if let Some(record) = decode::<S>(record) {
+            } else if let Some(mut record) = decode::<S>(record) {
+                self.shard.on_decoded(&mut record, header.leader_epoch);
                 let transaction = header.is_transactional().then_some(header.producer_id);
                 self.shard.replay(&record, transaction);
             }

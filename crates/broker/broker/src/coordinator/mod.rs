@@ -32,7 +32,7 @@ use replicas::runtime::deadlines::{Task, TimerEvent};
 use replicas::runtime::shared::Shared;
 use replicas::runtime::sync::{AtomicU64, Ordering};
 use settings::BrokerConfig;
-use types::{BrokerId, Instant, Offset, TopicName};
+use types::{BrokerId, Instant, LeaderEpoch, Offset, TopicName};
 
 use crate::api::access::Topics;
 
@@ -81,6 +81,9 @@ pub(crate) trait StoredShard: Shard {
 
     /// Passes the metadata of the shard's own partition, before that is loaded.
     fn set_partition(&mut self, _partition: &PartitionRegistration) {}
+
+    /// Lets the shard complete a loaded record with the leader epoch of its batch.
+    fn on_decoded(&self, _record: &mut Self::Record, _epoch: LeaderEpoch) {}
 
     /// Returns whether the shard has pending work for the broker, such as transaction markers to
     /// send or assignments to compute.

@@ -186,7 +186,11 @@ pub(crate) const APIS: &[Api] = &[
         here add_partitions_to_txn::add_partitions_to_txn,
         [shared, txn_coordinator]
     ),
-    api!(AddOffsetsToTxn, here add_offsets_to_txn::add_offsets_to_txn, [shared, txn_coordinator]),
+    api!(
+        AddOffsetsToTxn,
+        here add_offsets_to_txn::add_offsets_to_txn,
+        [shared, discovery, txn_coordinator]
+    ),
     api!(EndTxn, here end_txn::end_txn, [shared, txn_coordinator]),
     api!(
         WriteTxnMarkers,

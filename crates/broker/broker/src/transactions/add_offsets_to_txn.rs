@@ -15,12 +15,14 @@ use super::convert::{
 };
 use crate::api::request::Request;
 use crate::coordinator::partition_for_key;
+use crate::discovery::{Discovery, topic_creation};
 
 /// First version that supports PRODUCER_FENCED.
 const FENCED_VERSION: i16 = 2;
 
 pub(crate) fn add_offsets_to_txn(
     shared: &Shared,
+    discovery: &Discovery,
     txn_coordinator: &TransactionCoordinator,
     cx: &mut Context<'_>,
     request: &Request<'_>,
@@ -35,8 +37,11 @@ pub(crate) fn add_offsets_to_txn(
     let offsets = request.topics(&image).internal_topic(CONSUMER_OFFSETS);
     let error = match offsets {
         _ if body.transactional_id.is_empty() => ErrorCode::InvalidRequest,
-        // The topic normally exists, because the consumer's FindCoordinator request has created it.
-        None => ErrorCode::CoordinatorNotAvailable,
+        None => {
+            // The consumer may read from another cluster.
+            topic_creation::create_internal_topic(discovery, cx, CONSUMER_OFFSETS);
+            ErrorCode::CoordinatorNotAvailable
+        }
         Some(_) => ErrorCode::None,
     };
     let Some(offsets) = offsets.filter(|_| error == ErrorCode::None) else {

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 
 use codec::Text;
 use environment::Reply;
-use log_state::ProducerView;
+use log_state::{EpochMarkers, ProducerView};
 use protocol::ErrorCode;
 use protocol::messages::describe_producers::{
     DescribeProducersRequest, DescribeProducersResponse, PartitionResponse, ProducerState,
@@ -84,10 +84,7 @@ fn active_producers(
         let found = hosted
             .look_up_producers(ids)
             .ok_or(ErrorCode::NotLeaderOrFollower)?;
-        return Ok(found
-            .iter()
-            .map(|(it, has_committed)| to_wire(it, *has_committed))
-            .collect());
+        return Ok(found.iter().map(|it| to_wire(it, it.markers)).collect());
     }
     // As in Kafka, followers respond too, so that tools can compare replicas.
     let mut hosted = hosted.lock();
@@ -95,10 +92,13 @@ fn active_producers(
         .log
         .producers()
         .map_err(|error| error_map::log_error(&error))?;
-    Ok(producers.iter().map(|it| to_wire(&it, false)).collect())
+    Ok(producers
+        .iter()
+        .map(|it| to_wire(&it, EpochMarkers::UNKNOWN))
+        .collect())
 }
 
-fn to_wire(producer: &ProducerView, has_committed_previous_epoch: bool) -> ProducerState {
+fn to_wire(producer: &ProducerView, markers: EpochMarkers) -> ProducerState {
     ProducerState {
         producer_id: producer.producer_id.0,
         producer_epoch: i32::from(producer.producer_epoch.0),
@@ -108,7 +108,8 @@ fn to_wire(producer: &ProducerView, has_committed_previous_epoch: bool) -> Produ
         current_txn_start_offset: producer
             .transaction_first_offset
             .map_or(-1, |first| first.0),
-        has_committed_previous_epoch,
+        has_committed_previous_epoch: markers.has_committed_previous_epoch,
+        last_marker_timestamp: markers.last_marker_at.0,
     }
 }
 

@@ -3,15 +3,16 @@
 //!
 //! One lookup runs at a time, and serves all local coordinators that were waiting for it.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
 use codec::Text;
 use metadata::Image;
 use metadata::internal_topics::{SHARE_GROUP_STATE, TRANSACTION_STATE};
+use protocol::ErrorCode;
 use protocol::messages::describe_producers::{
-    DescribeProducersRequest, DescribeProducersResponse, TopicRequest,
+    DescribeProducersRequest, DescribeProducersResponse, ProducerState, TopicRequest,
 };
 use replicas::locked;
 use replicas::runtime::calls::{CallIds, Calls, LANE_TRANSACTIONS};
@@ -19,7 +20,9 @@ use replicas::runtime::context::Context;
 use replicas::runtime::shared::Shared;
 use replicas::runtime::sync::Mutex;
 use transaction_core::{ProducerReport, ProducerReports};
-use types::{BrokerId, PartitionIndex, ProducerEpoch, ProducerId, TopicName, TopicPartition};
+use types::{
+    BrokerId, PartitionIndex, ProducerEpoch, ProducerId, Timestamp, TopicName, TopicPartition,
+};
 
 use super::TransactionCoordinator;
 use crate::api::access::Topics;
@@ -47,7 +50,8 @@ struct State {
 struct Lookup {
     coordinators: Vec<Leadership>,
     by_producer: BTreeMap<ProducerId, Vec<ProducerReport>>,
-    missing_partitions: BTreeSet<TopicPartition>,
+    /// The partitions without a report, and why.
+    missing_partitions: BTreeMap<TopicPartition, ErrorCode>,
     pending_responses: usize,
 }
 
@@ -84,7 +88,11 @@ impl ProducerLookups {
         state.running = Some(Lookup {
             coordinators,
             by_producer: producers.iter().map(|id| (*id, Vec::new())).collect(),
-            missing_partitions: by_leader.values().flatten().cloned().collect(),
+            missing_partitions: by_leader
+                .values()
+                .flatten()
+                .map(|it| (it.clone(), ErrorCode::LeaderNotAvailable))
+                .collect(),
             // The last step of this function counts as one.
             pending_responses: by_leader.len() + 1,
         });
@@ -115,7 +123,7 @@ impl ProducerLookups {
         let Some(mut lookup) = finished else { return };
         let reports = ProducerReports {
             by_producer: lookup.by_producer,
-            missing_partition: lookup.missing_partitions.pop_first(),
+            is_complete: lookup.missing_partitions.is_empty(),
         };
         let mut reconciled = 0;
         for leadership in lookup.coordinators {
@@ -124,9 +132,14 @@ impl ProducerLookups {
                     reconciled += transactions.reconcile(&reports, step);
                 });
         }
-        if let Some(partition) = reports.missing_partition.filter(|_| reconciled > 0) {
+        if let Some((partition, error)) = lookup
+            .missing_partitions
+            .pop_first()
+            .filter(|_| reconciled > 0)
+        {
             tracing::warn!(
                 transactional_ids = reconciled,
+                ?error,
                 "__transaction_state may have lost records, and no leader has reported the open \
                  transactions of {partition}: continuing without them"
             );
@@ -142,11 +155,17 @@ impl Lookup {
             let Ok(name) = TopicName::new(&topic.name) else {
                 continue;
             };
-            for result in topic.partitions.iter().filter(|it| it.error_code == 0) {
+            for result in &topic.partitions {
                 let partition = TopicPartition {
                     topic: name.clone(),
                     partition: PartitionIndex(result.partition_index),
                 };
+                if result.error_code != 0 {
+                    let error = ErrorCode::from_code(result.error_code)
+                        .unwrap_or(ErrorCode::UnknownServerError);
+                    self.missing_partitions.insert(partition, error);
+                    continue;
+                }
                 self.missing_partitions.remove(&partition);
                 // Kafka and earlier releases return all producers.
                 for producer in &result.active_producers {
@@ -158,6 +177,7 @@ impl Lookup {
                             partition: partition.clone(),
                             epoch: ProducerEpoch(epoch),
                             has_open_transaction: producer.current_txn_start_offset >= 0,
+                            last_marker_at: last_marker_at(producer),
                             // A backup that lacks the marker may lack some of the records too.
                             has_committed_previous_epoch: producer.has_committed_previous_epoch
                                 && image.topics_restored_since(id).is_empty(),
@@ -167,6 +187,16 @@ impl Lookup {
             }
         }
     }
+}
+
+/// Even Kafka reports the time of a marker that no batch has followed.
+fn last_marker_at(producer: &ProducerState) -> Timestamp {
+    let has_ended = producer.current_txn_start_offset < 0 && producer.last_sequence >= 0;
+    Timestamp(if has_ended {
+        producer.last_timestamp
+    } else {
+        producer.last_marker_timestamp
+    })
 }
 
 /// Returns the partitions that transactions can write to, ordered by topic.

@@ -112,6 +112,10 @@ impl StoredShard for Transactions {
         });
     }
 
+    fn on_decoded(&self, record: &mut TransactionRecord, epoch: LeaderEpoch) {
+        self.infer_reconciled_epoch(record, epoch);
+    }
+
     fn has_work(&self) -> bool {
         self.has_markers() || self.has_lookup()
     }

@@ -108,22 +108,16 @@ impl HostedPartition {
         .collect()
     }
 
-    /// Returns the state of those of `ids` that have written here, and whether each has just
-    /// committed its previous epoch. Returns `None` unless this replica leads and is sure of it.
-    pub fn look_up_producers(
-        &self,
-        ids: &BTreeSet<ProducerId>,
-    ) -> Option<Vec<(ProducerView, bool)>> {
+    /// Returns the state of those of `ids` that have written here. Returns `None` unless this
+    /// replica leads and is sure of it.
+    pub fn look_up_producers(&self, ids: &BTreeSet<ProducerId>) -> Option<Vec<ProducerView>> {
         let mut state = self.lock_unless_stalled()?;
         if state.is_retired || state.replica.leader().is_none() || state.awaits_remote_records() {
             return None;
         }
         let producers = state.log.producers().ok()?;
-        let found = producers.iter().filter(|it| ids.contains(&it.producer_id));
-        let found = Vec::from_iter(
-            found.map(|it| (it, producers.has_committed_previous_epoch(it.producer_id))),
-        );
-        let mut found_ids = found.iter().map(|(it, _)| it.producer_id);
+        let found = Vec::from_iter(producers.iter().filter(|it| ids.contains(&it.producer_id)));
+        let mut found_ids = found.iter().map(|it| it.producer_id);
         let is_in_doubt = found_ids.any(|id| state.awaits_outcome(id) || state.has_lost_marker(id));
         (!is_in_doubt).then_some(found)
     }

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use types::{LeaderEpoch, ProducerEpoch};
+use types::{LeaderEpoch, ProducerEpoch, Timestamp};
 
 use super::simulation::{Simulation, partition, producer};
 use crate::TransactionError::{ConcurrentTransactions, ProducerFenced};
@@ -29,6 +29,7 @@ fn open(index: i32, epoch: i16) -> ProducerReport {
         epoch: ProducerEpoch(epoch),
         has_open_transaction: true,
         has_committed_previous_epoch: false,
+        last_marker_at: Timestamp::NONE,
     }
 }
 
@@ -37,7 +38,7 @@ fn look_up(simulation: &mut Simulation, reports: &[ProducerReport], is_complete:
         let producers = shard.take_lookup(step.now.instant).expect("a lookup");
         let reports = ProducerReports {
             by_producer: [(producers[0], reports.to_vec())].into(),
-            missing_partition: (!is_complete).then(|| partition("offline", 0)),
+            is_complete,
         };
         shard.reconcile(&reports, step);
     });
@@ -45,9 +46,8 @@ fn look_up(simulation: &mut Simulation, reports: &[ProducerReport], is_complete:
 
 #[test]
 fn producer_waits_only_once_and_commits_in_forgotten_partitions() {
-    for (kept_records, epoch) in [(1, 0), (2, 0), (2, 7)] {
-        let (mut simulation, _) = begin(TransactionVersion::EPOCH_BUMP);
-        let running = producer(1000, epoch);
+    for kept_records in [1, 2] {
+        let (mut simulation, running) = begin(TransactionVersion::EPOCH_BUMP);
         elect_uncleanly(&mut simulation, kept_records);
         assert_eq!(
             simulation.add_partition(running, 2),
@@ -65,11 +65,11 @@ fn producer_waits_only_once_and_commits_in_forgotten_partitions() {
             simulation.end_transaction(running, true),
             Err(ConcurrentTransactions)
         );
-        look_up(&mut simulation, &[open(0, epoch), open(1, epoch)], true);
+        look_up(&mut simulation, &[open(0, 0), open(1, 0)], true);
         simulation.fail_over();
         assert_eq!(
             simulation.end_transaction(running, true),
-            Ok(producer(1000, epoch + 1))
+            Ok(producer(1000, 1))
         );
         assert_eq!(
             simulation.markers[0].partitions,
@@ -94,6 +94,10 @@ fn lost_decision_reaches_the_remaining_partitions() {
         };
         look_up(&mut simulation, &[ended, open(1, epoch)], true);
         assert_eq!(simulation.markers[0].is_commit, is_commit);
+        if is_commit {
+            simulation.advance(Duration::from_secs(1));
+            look_up(&mut simulation, &[], true);
+        }
         assert!(
             simulation.markers[0]
                 .partitions
@@ -140,10 +144,68 @@ fn repeated_abort_without_epoch_bump_fences_producer() {
 }
 
 #[test]
-fn new_producer_does_not_wait() {
+fn new_producer_waits_and_gets_new_id() {
     let (mut simulation, _) = begin(TransactionVersion::INITIAL);
     elect_uncleanly(&mut simulation, 1);
+    assert_eq!(simulation.init_producer(None), Err(ConcurrentTransactions));
+    look_up(&mut simulation, &[], true);
     assert_eq!(simulation.init_producer(None), Ok(producer(2000, 0)));
     assert_eq!(simulation.add_partition(producer(2000, 0), 0), Ok(()));
-    assert!(!simulation.coordinator.shard().has_lookup());
+}
+
+#[test]
+fn only_foreign_record_of_current_branch_counts_as_reconciled() {
+    let (mut simulation, running) = begin(TransactionVersion::INITIAL);
+    assert!(simulation.end_transaction(running, true).is_ok());
+    elect_uncleanly(&mut simulation, 3);
+    let shard = simulation.coordinator.shard();
+    // Record 1 lacks the field, as Kafka's do. Record 3 is the new coordinator's completion.
+    for (index, batch_epoch, is_needed) in [(1, 4, true), (1, 6, false), (3, 6, true)] {
+        let mut record = simulation.log.records[index].clone();
+        shard.infer_reconciled_epoch(&mut record, LeaderEpoch(batch_epoch));
+        assert_eq!(
+            shard.needs_reconciliation(&record.value.expect("a value")),
+            is_needed
+        );
+    }
+}
+
+#[test]
+fn any_other_lost_decision_aborts_and_fences() {
+    let ended_later = ProducerReport {
+        last_marker_at: Timestamp(i64::MAX),
+        ..open(0, 0)
+    };
+    for reports in [[open(0, 7), open(1, 0)], [ended_later, open(1, 0)]] {
+        let (mut simulation, _) = begin(TransactionVersion::INITIAL);
+        elect_uncleanly(&mut simulation, 2);
+        look_up(&mut simulation, &reports, true);
+        assert_eq!(
+            (
+                simulation.markers[0].is_commit,
+                simulation.markers[0].partitions.len()
+            ),
+            (false, 2)
+        );
+        for epoch in 0..10 {
+            assert_eq!(
+                simulation.add_partition(producer(1000, epoch), 0),
+                Err(ProducerFenced)
+            );
+        }
+        assert_eq!(simulation.init_producer(None), Ok(producer(2000, 0)));
+    }
+}
+
+#[test]
+fn rewind_fences_producer_without_open_transaction() {
+    let (mut simulation, running) = begin(TransactionVersion::INITIAL);
+    assert!(simulation.end_transaction(running, true).is_ok());
+    simulation.loss_epochs.rewind = LeaderEpoch(5);
+    elect_uncleanly(&mut simulation, 4);
+    look_up(&mut simulation, &[], true);
+    assert_eq!(
+        simulation.end_transaction(running, true),
+        Err(ProducerFenced)
+    );
 }

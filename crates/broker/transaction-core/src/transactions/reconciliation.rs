@@ -5,14 +5,19 @@
 //! transactional ID is reconciled with their producer state once, and its producer waits until
 //! then.
 
+use std::cmp::Ordering;
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::RangeInclusive;
+use std::sync::Arc;
 use std::time::Duration;
 
 use coordinator_core::Step;
 use types::{Instant, LeaderEpoch, ProducerEpoch, ProducerId, Timestamp, TopicPartition};
 
 use super::{RECORDS_PER_BATCH_MAX, Transactions};
-use crate::{Producer, State, Transaction, TransactionError, TransactionVersion, TransactionalId};
+use crate::{
+    State, Transaction, TransactionError, TransactionRecord, TransactionVersion, TransactionalId,
+};
 
 /// How long producers wait for partitions that are offline. It is half of Java's `max.block.ms`.
 const LOOKUP_TIMEOUT: Duration = Duration::from_secs(30);
@@ -35,6 +40,8 @@ pub struct ProducerReport {
     pub has_open_transaction: bool,
     /// Whether the marker that began `epoch` is known to have committed a transaction.
     pub has_committed_previous_epoch: bool,
+    /// When a transaction last ended without an epoch bump in `epoch`, or `NONE`.
+    pub last_marker_at: Timestamp,
 }
 
 /// The responses of the leaders to one lookup.
@@ -42,8 +49,8 @@ pub struct ProducerReport {
 pub struct ProducerReports {
     /// Has an entry for each producer that was looked up.
     pub by_producer: BTreeMap<ProducerId, Vec<ProducerReport>>,
-    /// One of the partitions for which no leader has responded.
-    pub missing_partition: Option<TopicPartition>,
+    /// Whether the leaders of all partitions have responded.
+    pub is_complete: bool,
 }
 
 #[derive(Debug, Default)]
@@ -51,7 +58,7 @@ pub(super) struct Reconciliation {
     pub(super) epochs: LossEpochs,
     /// The IDs to look up. A recorded decision stands, so they join only after its markers.
     pending: BTreeSet<TransactionalId>,
-    /// When the first of the current series of lookups began.
+    /// When the first lookup since the last complete one began.
     started_at: Option<Instant>,
     phase: Phase,
 }
@@ -68,8 +75,8 @@ impl Reconciliation {
     pub(super) fn replay(&mut self, id: &TransactionalId, value: Option<&Transaction>) {
         if value.is_some_and(|it| self.is_needed(it) && !it.state.is_ending()) {
             self.pending.insert(id.clone());
-        } else if self.pending.remove(id) && self.pending.is_empty() {
-            self.started_at = None;
+        } else {
+            self.pending.remove(id);
         }
     }
 
@@ -95,6 +102,20 @@ impl Transactions {
     /// Must be called before the log is replayed.
     pub fn set_loss_epochs(&mut self, epochs: LossEpochs) {
         self.reconciliation.epochs = epochs;
+    }
+
+    /// Fills in the field that Kafka and earlier releases drop, from the epoch of the record's
+    /// batch.
+    pub fn infer_reconciled_epoch(&self, record: &mut TransactionRecord, batch_epoch: LeaderEpoch) {
+        if let Some(value) = record
+            .value
+            .as_mut()
+            .filter(|it| it.reconciled_epoch == LeaderEpoch(0))
+        {
+            Arc::make_mut(value).reconciled_epoch = batch_epoch
+                .min(self.reconciliation.epochs.branch)
+                .max(LeaderEpoch(0));
+        }
     }
 
     /// Returns whether the state of a transactional ID may be outdated.
@@ -135,17 +156,17 @@ impl Transactions {
         let elapsed = now.since(self.reconciliation.started_at.unwrap_or(now));
         let backoff = (elapsed / 2).clamp(BACKOFF_MIN, BACKOFF_MAX);
         self.reconciliation.phase = Phase::BackoffUntil(now + backoff);
-        let is_complete = reports.missing_partition.is_none();
-        if !is_complete && elapsed < LOOKUP_TIMEOUT {
+        if reports.is_complete {
+            self.reconciliation.started_at = None;
+        } else if elapsed < LOOKUP_TIMEOUT {
             return 0;
         }
         let mut records = Vec::new();
         for id in self.reconciliation.pending.clone() {
             let stored = self.by_id[&id].clone();
             if let Some(own) = reports.by_producer.get(&stored.producer.id)
-                && let Ok(mut next) = self.corrected(&stored, own, is_complete, step.now.wall)
+                && let Ok(next) = self.corrected(&stored, own, reports.is_complete, step.now.wall)
             {
-                next.reconciled_epoch = self.reconciliation.epochs.branch;
                 records.push(self.build_record(&id, Some(next)));
             }
         }
@@ -162,60 +183,89 @@ impl Transactions {
         is_complete: bool,
         now: Timestamp,
     ) -> Result<Transaction, TransactionError> {
-        let latest = reports
-            .iter()
-            .map(|it| it.epoch)
-            .fold(stored.producer.epoch, Ord::max);
-        let current = state_in_epoch(stored, latest, reports, now);
-        // An unclean election prefers availability, and has often lost nothing.
-        if !is_complete && stored.reconciled_epoch < self.reconciliation.epochs.rewind {
-            return self.fence_producer(&current, now);
+        if let Some(epoch) = find_lost_commit(stored, reports) {
+            // Another lookup follows these markers.
+            let open = with_open_partitions(stored, epoch..=epoch, reports, now);
+            let next_id = open
+                .producer
+                .is_exhausted()
+                .then(|| self.next_producer_id())
+                .transpose()?;
+            return Ok(open.prepared(
+                State::PrepareCommit,
+                TransactionVersion::EPOCH_BUMP,
+                next_id,
+                now,
+            ));
         }
-        if latest == stored.producer.epoch || current.state == State::Ongoing {
-            return Ok(current);
+        let LossEpochs { branch, rewind } = self.reconciliation.epochs;
+        let epoch = stored.producer.epoch;
+        let mut next = with_open_partitions(stored, epoch..=epoch, reports, now);
+        let is_open = next.state == State::Ongoing;
+        let has_lost_decision = reports.iter().any(|it| match it.epoch.cmp(&epoch) {
+            Ordering::Greater => true,
+            Ordering::Equal => is_open && it.last_marker_at > stored.updated_at,
+            Ordering::Less => it.is_unresolved(stored),
+        });
+        // An unclean election prefers availability. After a rewind, only the records of an open
+        // transaction are worth any risk.
+        let is_trusted =
+            stored.reconciled_epoch.max(LeaderEpoch(0)) >= rewind || is_complete && is_open;
+        if has_lost_decision || !is_trusted {
+            // The highest epoch also fences those that no leader has reported.
+            let all = ProducerEpoch(0)..=ProducerEpoch(i16::MAX);
+            next = with_open_partitions(stored, all, reports, now).fenced(
+                TransactionVersion::INITIAL,
+                None,
+                now,
+            );
         }
-        // A decision is lost, and its markers may not have reached all partitions.
-        let previous = state_in_epoch(stored, ProducerEpoch(latest.0 - 1), reports, now);
-        if !reports
-            .iter()
-            .any(|it| it.epoch == latest && it.has_committed_previous_epoch)
-        {
-            return Ok(previous.fenced(TransactionVersion::INITIAL, None, now));
-        }
-        let needs_id = previous.producer.is_exhausted();
-        let next_id = needs_id.then(|| self.next_producer_id()).transpose()?;
-        Ok(previous.prepared(
-            State::PrepareCommit,
-            TransactionVersion::EPOCH_BUMP,
-            next_id,
-            now,
-        ))
+        next.reconciled_epoch = branch;
+        Ok(next)
     }
 }
 
-/// Returns `stored` in the same or a later epoch, with all partitions in which that one is open.
-fn state_in_epoch(
+impl ProducerReport {
+    /// A leader commits a hanging transaction by itself if `stored` proves that outcome.
+    fn is_unresolved(&self, stored: &Transaction) -> bool {
+        self.has_open_transaction && stored.outcome_of_epoch(self.epoch) != Some(true)
+    }
+}
+
+/// Returns the first epoch that a partition has committed, but that is still open in another one or
+/// in `stored`.
+fn find_lost_commit(stored: &Transaction, reports: &[ProducerReport]) -> Option<ProducerEpoch> {
+    let open = reports
+        .iter()
+        .filter(|it| it.has_open_transaction)
+        .map(|it| it.epoch);
+    let open = BTreeSet::from_iter(
+        open.chain((stored.state == State::Ongoing).then_some(stored.producer.epoch)),
+    );
+    let committed = reports
+        .iter()
+        .filter(|it| it.has_committed_previous_epoch && it.epoch > stored.producer.epoch);
+    committed
+        .map(|it| ProducerEpoch(it.epoch.0 - 1))
+        .filter(|it| open.contains(it))
+        .min()
+}
+
+/// Returns `stored` in the last of `epochs`, with the partitions in which any of them is open.
+fn with_open_partitions(
     stored: &Transaction,
-    epoch: ProducerEpoch,
+    epochs: RangeInclusive<ProducerEpoch>,
     reports: &[ProducerReport],
     now: Timestamp,
 ) -> Transaction {
-    let base = match epoch == stored.producer.epoch {
-        true => stored.clone(),
-        false => Transaction {
-            producer: Producer {
-                epoch,
-                ..stored.producer
-            },
-            last_epoch: ProducerEpoch::NONE,
-            state: State::Empty,
-            partitions: BTreeSet::new(),
-            ..*stored
-        },
-    };
+    let mut base = stored.clone();
+    base.producer.epoch = *epochs.end();
+    if !epochs.contains(&stored.producer.epoch) {
+        base.partitions.clear();
+    }
     let open = reports
         .iter()
-        .filter(|it| it.epoch == epoch && it.has_open_transaction);
+        .filter(|it| epochs.contains(&it.epoch) && it.is_unresolved(stored));
     let open = Vec::from_iter(open.map(|it| it.partition.clone()));
     match open.is_empty() {
         true => base,

@@ -206,6 +206,8 @@ pub mod response {
         pub coordinator_epoch: i32,
         /// `HasCommittedPreviousEpoch`, bool, versions 0+, tag 18519.
         pub has_committed_previous_epoch: bool,
+        /// `LastMarkerTimestamp`, int64, versions 0+, tag 18520, default -1.
+        pub last_marker_timestamp: i64,
         /// `CurrentTxnStartOffset`, int64, versions 0+, default -1.
         pub current_txn_start_offset: i64,
     }
@@ -219,6 +221,7 @@ pub mod response {
                 last_timestamp: -1,
                 coordinator_epoch: 0,
                 has_committed_previous_epoch: false,
+                last_marker_timestamp: -1,
                 current_txn_start_offset: -1,
             }
         }
@@ -240,6 +243,10 @@ pub mod response {
                         value.has_committed_previous_epoch =
                             reader.bool("ProducerState.HasCommittedPreviousEpoch")?
                     }
+                    18520 => {
+                        value.last_marker_timestamp =
+                            reader.i64("ProducerState.LastMarkerTimestamp")?
+                    }
                     _ => tags.skip(reader)?,
                 }
             }
@@ -257,6 +264,11 @@ pub mod response {
             if self.has_committed_previous_epoch {
                 let start = writer.begin_tag(&count, 18519);
                 writer.bool(self.has_committed_previous_epoch);
+                writer.end_tag(start);
+            }
+            if self.last_marker_timestamp != -1 {
+                let start = writer.begin_tag(&count, 18520);
+                writer.i64(self.last_marker_timestamp);
                 writer.end_tag(start);
             }
 
