@@ -19,6 +19,8 @@ pub enum NotReady {
     ControllerBehind,
     #[error("the metadata log conflicts with the quorum's; see `highwater storage rejoin --help`")]
     ConflictingLog,
+    #[error("the metadata is only in memory: free disk space, and do not stop this node")]
+    UnsavedMetadata,
     #[error("a listener has unusable settings")]
     ListenerClosed,
     #[error("replicas not yet in sync: {0}")]
@@ -50,6 +52,13 @@ impl ReadinessCheck {
     pub fn check(&self) -> Result<(), NotReady> {
         if self.controller.as_ref().is_some_and(|it| it.is_excluded()) {
             return Err(NotReady::ConflictingLog);
+        }
+        if self
+            .controller
+            .as_ref()
+            .is_some_and(|it| it.has_unsaved_metadata())
+        {
+            return Err(NotReady::UnsavedMetadata);
         }
         match &self.broker {
             Some(broker) if broker.is_stopping() => return Err(NotReady::Stopping),

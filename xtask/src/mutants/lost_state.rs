@@ -106,7 +106,7 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         &[Mutant {
             name: "lost state: segments that are put back are deleted again",
             edits: &[edit(
-                "storage/partition-log/src/start_marker.rs",
+                "storage/partition-log/src/returned_segments.rs",
                 "if self.may_start_remotely() { 0 }",
                 "if MUTATED || self.may_start_remotely() { 0 }",
             )],
@@ -246,7 +246,7 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         &[Mutant {
             name: "lost state: the checkpoint deletes returned segments at the next start",
             edits: &[edit(
-                "storage/partition-log/src/start_marker.rs",
+                "storage/partition-log/src/returned_segments.rs",
                 ".set_log_start(self.partition(), start)",
                 ".set_log_start(self.partition(), if MUTATED { self.marked_start } else { start })",
             )],
@@ -283,6 +283,20 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         Finder::Test {
             target: "clusters",
             name: "creates_their_topic",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "lost state: a voter without its files acknowledges records",
+            edits: &[edit(
+                "controller/metadata-store/src/embedded/calls.rs",
+                "lane == Lane::Metadata",
+                "lane == Lane::Metadata && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "without_their_files",
         },
     ),
 ];

@@ -387,8 +387,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "restore: the tail of a snapshot is deleted",
             edits: &[edit(
                 "storage/partition-log/src/open.rs",
-                "expected.stray_percent_max",
-                "if MUTATED { 0 } else { expected.stray_percent_max }",
+                "percent_max: expected.stray_percent_max",
+                "percent_max: if MUTATED { 0 } else { expected.stray_percent_max }",
             )],
         }],
         Finder::Test {

@@ -225,6 +225,12 @@ impl Controller {
         matches!(&self.lock().store, ControllerStore::Embedded(store) if store.is_excluded())
     }
 
+    /// Returns whether files of the metadata log were removed, and could not be written again yet.
+    #[must_use]
+    pub fn has_unsaved_metadata(&self) -> bool {
+        matches!(&self.lock().store, ControllerStore::Embedded(it) if it.is_rewrite_pending())
+    }
+
     /// Returns whether this node is connected to ZooKeeper, or `None` if it uses another store.
     #[must_use]
     pub fn is_connected_to_zookeeper(&self) -> Option<bool> {

@@ -58,6 +58,7 @@ mod replay;
 mod reservation;
 mod retention;
 mod returned_files;
+mod returned_segments;
 mod scan;
 mod scrub;
 mod segment;

@@ -68,7 +68,12 @@ impl PartitionLog {
         if is_former_branch {
             expected.end_policy = expected.end_policy.max(EndPolicy::TruncateMissing);
         }
-        let (start, ignored_start) = log.choose_start(&listing, restart, is_former_branch)?;
+        let returned = listing.listed.returned_prefix;
+        let (start, ignored_start) =
+            match log.adopt_returned_segments(returned, expected.stray_percent_max, now)? {
+                Some(start) => (start, None),
+                None => log.choose_start(&listing, restart, is_former_branch)?,
+            };
         let LoadedOffsets {
             mut recovery,
             recorded_end,

@@ -14,7 +14,6 @@ use crate::directory::Restart;
 use crate::error::LogError;
 use crate::listing::DirectoryListing;
 use crate::log::PartitionLog;
-use crate::names::{FileKind, file_name};
 
 const SUFFIX: &str = ".start";
 
@@ -64,13 +63,6 @@ impl PartitionLog {
         restart: Restart,
         is_former_branch: bool,
     ) -> Result<(Offset, Option<Offset>), LogError> {
-        if let Some(start) = self.start_of_returned_segments(listing.listed.returned_prefix)? {
-            // The segment list is about to change, so the next start would trust the checkpoint.
-            self.files
-                .environment
-                .set_log_start(self.partition(), start)?;
-            return Ok((start, None));
-        }
         let environment = &self.files.environment;
         let checkpointed = environment
             .log_offsets(self.partition())
@@ -87,25 +79,6 @@ impl PartitionLog {
                 (confirmed < checkpointed).then_some(checkpointed),
             ),
         })
-    }
-
-    /// Returns where the log starts if it continues some of the first `count` segments without a
-    /// gap. As in Kafka, putting them back undoes their deletion.
-    fn start_of_returned_segments(&self, count: usize) -> Result<Option<Offset>, LogError> {
-        let mut start = None;
-        // A tiered log has its older records elsewhere.
-        let count = if self.may_start_remotely() { 0 } else { count };
-        for pair in self.segments.windows(2).take(count).rev() {
-            let base = pair[0].base;
-            if self.end_of_file(base, &file_name(base, FileKind::Log), pair[0].size)?
-                != pair[1].base
-            {
-                break;
-            }
-            // The segment with the start offset may only have been missing.
-            start = (pair[1].base <= self.marked_start).then_some(base);
-        }
-        Ok(start)
     }
 
     /// Returns whether the log was opened with a start offset that its own files did not confirm.

@@ -8,7 +8,10 @@ use std::time::Duration;
 
 use environment::{Disk, OpenMode};
 use environment_sim::{Crash, DiskCopy, DiskFault, DiskOperation};
+use node::NotReady;
 use scenarios::{Fixture, Layout, WORKLOAD_TOPIC, create_topic_request, workload_settings};
+
+use crate::maintenance::readiness;
 
 const DATA_DIR: &str = "/data";
 const METADATA_DIR: &str = "/data/__cluster_metadata-0";
@@ -238,6 +241,43 @@ fn running_controllers_write_lost_files_again() {
     }
 }
 
+/// The disk has space again after about 25 seconds.
+fn remove_files_on_full_disk(fixture: &Fixture, member: usize, suffix: &str) {
+    damage_metadata(fixture, member, suffix, true);
+    fixture.disk(member).inject(DiskFault {
+        operation: DiskOperation::Write,
+        path_contains: ".part".into(),
+        error: ErrorKind::StorageFull,
+        times: 25,
+    });
+}
+
+#[test]
+fn followers_without_their_files_do_not_count_towards_majority() {
+    for count in [1, 2] {
+        let mut fixture = start_with_snapshot(3);
+        let followers =
+            Vec::from_iter((1..=count).map(|it| (fixture.active_controller() + it) % 3));
+        for &member in &followers {
+            remove_files_on_full_disk(&fixture, member, ".log");
+        }
+        fixture.run_for_secs(15);
+        assert_eq!(fixture.find_active_controller().is_some(), count == 1);
+        assert_eq!(
+            readiness(&fixture, followers[0]).check(),
+            Err(NotReady::UnsavedMetadata)
+        );
+        fixture.run_for_secs(25);
+        fixture.create_topic("later", 1, &[]);
+        fixture.run_for_secs(1);
+        assert!(
+            followers
+                .iter()
+                .all(|it| fixture.controller(*it).image().topic("later").is_some())
+        );
+    }
+}
+
 #[test]
 fn controller_neither_leads_nor_exits_until_lost_files_are_written() {
     for case in 0..8 {
@@ -249,13 +289,7 @@ fn controller_neither_leads_nor_exits_until_lost_files_are_written() {
         println!("case {case}");
         let mut fixture = start_with_snapshot(nodes);
         for member in 0..nodes {
-            damage_metadata(&fixture, member, suffix, true);
-            fixture.disk(member).inject(DiskFault {
-                operation: DiskOperation::Write,
-                path_contains: ".part".into(),
-                error: ErrorKind::StorageFull,
-                times: 25,
-            });
+            remove_files_on_full_disk(&fixture, member, suffix);
         }
         let _pending = fixture.begin_send(0, 7, &create_topic_request("later", 1, 1));
         fixture.run_for_secs(5);

@@ -24,7 +24,7 @@ fn on_both_stores(test: impl Fn(Fixture)) {
     }
 }
 
-fn readiness(fixture: &Fixture, member: usize) -> ReadinessCheck {
+pub(crate) fn readiness(fixture: &Fixture, member: usize) -> ReadinessCheck {
     let (broker, controller) = (
         fixture.cluster.broker(member),
         fixture.cluster.controller(member),

@@ -104,6 +104,7 @@ fn segments_that_are_renamed_back_are_served_again() {
         }
         for _ in 0..2 {
             assert_recovers_with(fixture, &[0, 1, 2, 3]);
+            assert_eq!(set_aside(fixture, 1), [0, 1, 2]);
             assert_eq!(
                 read_from(fixture, leader(fixture).unwrap(), 0),
                 [0, 1, 2, 3]

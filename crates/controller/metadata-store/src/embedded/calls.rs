@@ -84,6 +84,10 @@ impl Embedded {
                 Lane::Control
             }
         };
+        if self.is_rewrite_pending && lane == Lane::Metadata {
+            // A fetch would acknowledge records that are not on disk. The leader misses it instead.
+            return self.unsent_fetches.push(tag);
+        }
         let deadline = now.instant + self.quorum.request_timeout(now.instant, request);
         let request = self.encode_request(request, to);
         let to = (to, endpoint);

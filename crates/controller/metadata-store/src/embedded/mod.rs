@@ -145,6 +145,8 @@ pub struct Embedded {
     next_file_check: Instant,
     /// Whether files are lost, and could not be written again yet.
     is_rewrite_pending: bool,
+    /// The requests that were dropped meanwhile. They fail afterwards.
+    unsent_fetches: Vec<quorum_core::RequestTag>,
     /// The in-flight flush and the offset up to which it covers the log. Truncation lowers the
     /// offset.
     pub(crate) in_flight_flush: Option<(JobId, Offset)>,
@@ -423,6 +425,15 @@ impl Store for Embedded {
             return;
         }
         let mut actions = Vec::new();
+        for tag in self.unsent_fetches.drain(..) {
+            self.quorum.on_failure(
+                now.instant,
+                tag,
+                quorum_core::Failure::TimedOut,
+                &self.log,
+                &mut actions,
+            );
+        }
         self.quorum.tick(now.instant, &self.log, &mut actions);
         self.execute_actions(now, actions, effects);
         self.log_missing_voters(now);

@@ -76,6 +76,7 @@ impl Embedded {
             snapshot_retry_at: now.instant,
             next_file_check: now.instant,
             is_rewrite_pending: false,
+            unsent_fetches: Vec::new(),
             in_flight_flush: None,
             flush_began_at: now.instant,
             next_job_number: 0,

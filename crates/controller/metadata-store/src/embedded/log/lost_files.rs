@@ -2,7 +2,7 @@
 //!
 //! The controller has the result of all committed records in memory, and the log has the others.
 //! If the same command has run on all voters, these are the last copies. Until they are
-//! written, the member therefore neither leads nor exits.
+//! written, the member therefore does not lead, fetch or exit.
 
 use std::time::Duration;
 
@@ -85,6 +85,12 @@ impl Embedded {
         self.next_file_check = now + CHECK_INTERVAL;
         self.is_rewrite_pending = self.log.has_lost_files();
         self.is_rewrite_pending && self.pending_snapshot.is_none()
+    }
+
+    /// Returns whether lost files could not be written yet.
+    #[must_use]
+    pub fn is_rewrite_pending(&self) -> bool {
+        self.is_rewrite_pending
     }
 
     /// Returns whether the process must keep running because lost files are not written yet. The
