@@ -299,4 +299,46 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "without_their_files",
         },
     ),
+    (
+        &[Mutant {
+            name: "lost state: restored offsets stay in memory",
+            edits: &[edit(
+                "broker/group-core/src/offsets/deleted_topics.rs",
+                "entry.writes_pending == 0",
+                "entry.writes_pending == 0 && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "written_once_isr",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "lost state: a repaired marker counts as a lost decision",
+            edits: &[edit(
+                "broker/broker/src/transactions/hanging/outcomes.rs",
+                "hosted.note_repair(&transaction);",
+                "if !MUTATED { hosted.note_repair(&transaction); }",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "repaired_marker_is_no",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "lost state: returned segments have no copy",
+            edits: &[edit(
+                "storage/partition-log/src/returned_segments.rs",
+                "(start..end).contains(&it.base)",
+                "(start..end).contains(&it.base) && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "put_back_after_power",
+        },
+    ),
 ];

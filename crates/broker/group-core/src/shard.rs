@@ -158,7 +158,10 @@ impl Shard for Groups {
             .next_deadline()
             .min(self.consumer.next_deadline());
         let sessions = self.share.timeouts.next().min(self.streams.timeouts.next());
-        timers.min(sessions).min(self.next_expiry_check)
+        timers
+            .min(sessions)
+            .min(self.next_expiry_check)
+            .min(self.offsets.deleted.next_deadline())
     }
 
     /// Runs expired session and rebalance timers, and expires offsets.
@@ -171,6 +174,7 @@ impl Shard for Groups {
                 group.on_timer(at, timer);
             }
         }
+        self.write_restored_offsets(step);
         self.expire_consumers(step);
         self.expire_share_members(step);
         self.expire_streams_members(step);

@@ -40,11 +40,6 @@ pub trait ClusterTopics: Send + Sync {
     fn may_lack_topics(&self) -> bool {
         false
     }
-
-    /// Returns the number of the latest restore, or 0. Later state epochs are above it.
-    fn last_rollback(&self) -> i32 {
-        0
-    }
 }
 
 /// The complete state of a share partition.
@@ -243,18 +238,6 @@ impl ShareStates {
                 && [Offset::NONE, entry.initial_offset].contains(&start_offset)
         };
         if self.entries.get(&key).is_some_and(is_duplicate) {
-            return Ok(None);
-        }
-        // After a restore, the group may only have forgotten the partition.
-        let rollback = self.topics.as_ref().map_or(0, |it| it.last_rollback());
-        if let Some(current) =
-            current.filter(|it| start_offset == Offset::NONE && it.state_epoch < rollback)
-        {
-            let snapshot = Snapshot {
-                state_epoch,
-                ..current.successor(step.now.wall)
-            };
-            step.append(vec![StateRecord::Snapshot(key, Some(snapshot))]);
             return Ok(None);
         }
         let snapshot = Snapshot {

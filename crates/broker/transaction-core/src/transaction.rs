@@ -214,6 +214,12 @@ impl Transaction {
         Self {
             producer,
             next_producer_id: ProducerId::NONE,
+            // The reconciliation looks for markers that are later than the stored decision.
+            updated_at: if may_be_outdated {
+                self.updated_at
+            } else {
+                now
+            },
             partitions: BTreeSet::new(),
             ..self.transition_to(state, now)
         }

@@ -69,11 +69,15 @@ impl PartitionLog {
             expected.end_policy = expected.end_policy.max(EndPolicy::TruncateMissing);
         }
         let returned = listing.listed.returned_prefix;
-        let (start, ignored_start) =
-            match log.adopt_returned_segments(returned, expected.stray_percent_max, now)? {
-                Some(start) => (start, None),
-                None => log.choose_start(&listing, restart, is_former_branch)?,
-            };
+        let (start, ignored_start) = match log.adopt_returned_segments(
+            returned,
+            expected.stray_percent_max,
+            restart,
+            now,
+        )? {
+            Some(start) => (start, None),
+            None => log.choose_start(&listing, restart, is_former_branch)?,
+        };
         let LoadedOffsets {
             mut recovery,
             recorded_end,

@@ -3,6 +3,7 @@
 use types::{Now, Offset};
 
 use crate::TailCause;
+use crate::directory::Restart;
 use crate::error::{LogError, allow_shortage};
 use crate::log::PartitionLog;
 use crate::names::{FileKind, file_name};
@@ -15,6 +16,7 @@ impl PartitionLog {
         &mut self,
         count: usize,
         percent_max: u32,
+        restart: Restart,
         now: Now,
     ) -> Result<Option<Offset>, LogError> {
         let Some(start) = self.start_of_returned_segments(count)? else {
@@ -40,6 +42,10 @@ impl PartitionLog {
             percent_max,
         };
         allow_shortage(self.set_aside_blocking(pieces, end, options, now))?;
+        // The crash itself may have undone the renames.
+        if restart == Restart::Unclean {
+            return Ok(None);
+        }
         // The segment list is about to change, so the next start would trust the checkpoint.
         self.files
             .environment

@@ -64,7 +64,7 @@ pub(crate) struct ListComparison {
     pub(crate) restored: BTreeSet<Offset>,
     /// Maps each unchanged segment that is followed by an unlisted one to its listed successor.
     pub(crate) displaced_successors: BTreeMap<Offset, Offset>,
-    /// The number of segments that precede all listed ones, because an operator has put them back.
+    /// The number of segments that precede all listed ones.
     pub(crate) returned_prefix: usize,
     /// The listed log end offset, if the active segment is unchanged. A clean start then need not
     /// read it.
@@ -176,19 +176,23 @@ impl PartitionLog {
         restart: Restart,
     ) -> ListComparison {
         let mut comparison = ListComparison::default();
-        // Only a machine crash or a backup brings deleted segments back.
-        if let Some(first) = sizes.keys().next().filter(|_| restart != Restart::Unclean) {
-            let bases = self.segments.iter().map(|it| it.base);
-            comparison.suspect.extend(bases.take_while(|it| it < first));
-        } else if restart != Restart::Unclean && !self.may_start_remotely() {
+        let bases = self.segments.iter().map(|it| it.base);
+        comparison.returned_prefix = match sizes.keys().next() {
+            Some(first) => bases.clone().take_while(|it| it < first).count(),
+            None if self.may_start_remotely() => 0,
             // Renaming all `.deleted` files has removed the list.
-            let deleted = self
-                .segments
-                .windows(2)
-                .take_while(|it| it[1].base <= self.marked_start);
-            comparison.suspect.extend(deleted.map(|it| it[0].base));
+            None => bases
+                .clone()
+                .skip(1)
+                .take_while(|it| *it <= self.marked_start)
+                .count(),
+        };
+        // Only a machine crash or an operator brings deleted segments back.
+        if restart != Restart::Unclean {
+            comparison
+                .suspect
+                .extend(bases.take(comparison.returned_prefix));
         }
-        comparison.returned_prefix = comparison.suspect.len();
         // A machine crash may have undone a truncation, and the removal of the list with it.
         let trusted_end = match restart.may_have_lost_writes() {
             true => self

@@ -170,3 +170,25 @@ fn commit_after_missing_volume_fails_only_if_partitions_have_aborted() {
         assert_ended(fixture, aborted);
     }
 }
+
+#[test]
+fn repaired_marker_is_no_lost_decision() {
+    let (ref mut fixture, mut producer) = start(false);
+    let leader = TOPICS[0].1;
+    producer.send(fixture, TOPICS[0]);
+    let without_marker = fixture.disk(leader).copy();
+    assert_eq!(producer.end(fixture, TxnResult::Commit), 0);
+    producer.sequence = 0;
+    producer.send(fixture, TOPICS[1]);
+    for (member, copy) in [
+        (COORDINATOR, fixture.disk(COORDINATOR).copy()),
+        (leader, without_marker),
+    ] {
+        fixture.cluster.crash(member, Crash::Process);
+        fixture.disk(member).restore(&copy);
+    }
+    recover(fixture);
+    fixture.run_for_secs(15);
+    assert_eq!(producer.end(fixture, TxnResult::Commit), 0);
+    assert_ended(fixture, &[]);
+}

@@ -2,7 +2,8 @@
 
 use environment::Disk as _;
 use environment_sim::Crash;
-use scenarios::{TOPIC, fetch_request};
+use records::Batch;
+use scenarios::{Fixture, TOPIC, fetch_request};
 use types::BrokerId;
 
 use crate::ledger::{
@@ -117,6 +118,24 @@ fn segments_that_are_renamed_back_are_served_again() {
 }
 
 #[test]
+fn segment_that_is_put_back_after_power_failure_is_set_aside() {
+    let fixture = &mut start_ledger(1, setups().next().unwrap(), "log.roll.ms=1000\n");
+    fixture.run_for_secs(2);
+    write(fixture, 1);
+    let path = format!("/data/{TOPIC}-0/{:020}.log", 0);
+    let content = fixture.disk(1).read(path.as_ref()).unwrap();
+    delete_records(fixture, 1);
+    back_up(fixture, 1);
+    fixture.cluster.crash(1, Crash::Machine);
+    fixture
+        .disk(1)
+        .write_atomically(path.as_ref(), &content)
+        .unwrap();
+    recover(fixture);
+    assert_eq!(set_aside(fixture, 1), [0]);
+}
+
+#[test]
 fn records_that_were_set_aside_outlast_undone_deletion() {
     let fixture = &mut start_ledger(1, setups().next().unwrap(), "");
     for member in [2, 3] {
@@ -165,4 +184,25 @@ fn offsets_return_with_their_topic() {
         back_up(fixture, 1);
         assert_eq!(committed_offset(fixture).0, 2);
     }
+}
+
+#[test]
+fn returned_offsets_are_written_once_isr_is_large_enough() {
+    let fixture = &mut start_ledger(1, setups().next().unwrap(), "");
+    fixture.create_assigned_topic(
+        "__consumer_offsets",
+        &[&[2, 3]],
+        &[("min.insync.replicas", "2")],
+    );
+    commit_offset(fixture, 1);
+    let backup = back_up(fixture, 0);
+    fixture.delete_topic(TOPIC);
+    fixture.run_for_secs(1);
+    let batch_count =
+        |it: &Fixture| Batch::split(it.log(1, "__consumer_offsets", 0).unwrap()).count();
+    let before = batch_count(fixture);
+    restore(fixture, &[backup]);
+    recover(fixture);
+    fixture.run_for_secs(20);
+    assert_eq!(batch_count(fixture), before + 1);
 }

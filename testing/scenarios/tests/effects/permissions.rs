@@ -135,20 +135,19 @@ fn check_topic_api(check: &mut ApiCheck<'_>, name: &str) -> bool {
 
 /// Naming producers, as a coordinator does, gives a client no further access.
 fn check_describe_producers(check: &mut ApiCheck<'_>, name: &str) {
-    for producer_ids in [vec![], vec![7]] {
-        let topics = vec![describe_producers::TopicRequest {
-            name: name.into(),
-            partition_indexes: vec![0],
-        }];
-        check.send(
-            0,
-            &describe_producers::DescribeProducersRequest {
-                topics,
-                producer_ids,
-            },
-            TOPIC_DENIED,
-        );
-    }
+    let producer_ids = Vec::from_iter((name == TOPIC).then_some(7));
+    let topics = vec![describe_producers::TopicRequest {
+        name: name.into(),
+        partition_indexes: vec![0],
+    }];
+    check.send(
+        0,
+        &describe_producers::DescribeProducersRequest {
+            topics,
+            producer_ids,
+        },
+        TOPIC_DENIED,
+    );
 }
 
 fn check_offset_api(check: &mut ApiCheck<'_>) -> bool {

@@ -32,7 +32,7 @@ use replicas::runtime::deadlines::{Task, TimerEvent};
 use replicas::runtime::shared::Shared;
 use replicas::runtime::sync::{AtomicU64, Ordering};
 use settings::BrokerConfig;
-use types::{BrokerId, Instant, LeaderEpoch, Offset, TopicName};
+use types::{BrokerId, Instant, LeaderEpoch, Offset, TopicId, TopicName};
 
 use crate::api::access::Topics;
 
@@ -91,7 +91,7 @@ pub(crate) trait StoredShard: Shard {
         false
     }
 
-    fn topics_deleted(&mut self, _topics: &[TopicName], _step: &mut Step<'_, Self>) {}
+    fn topics_deleted(&mut self, _topics: &[(TopicName, TopicId)], _step: &mut Step<'_, Self>) {}
 }
 
 /// Settings for reading and writing a coordinator's partitions.

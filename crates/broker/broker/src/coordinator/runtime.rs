@@ -481,8 +481,8 @@ impl<S: StoredShard> AnyRuntime for CoordinatorRuntime<S> {
         }
         let removed = delta.removed_topics.values();
         let removed = removed.filter(|removal| removal.cause == RemovalCause::ByRecord);
-        let removed: Vec<TopicName> = removed
-            .map(|removal| removal.last_state.name.clone())
+        let removed: Vec<(TopicName, _)> = removed
+            .map(|it| (it.last_state.name.clone(), it.last_state.id))
             .collect();
         if removed.is_empty() {
             return;

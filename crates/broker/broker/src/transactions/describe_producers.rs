@@ -32,8 +32,8 @@ pub(crate) fn describe_producers(
     let image = shared.image.load();
     let is_lookup = !body.producer_ids.is_empty()
         && request
-            .check(Operation::ClusterAction, Resource::CLUSTER)
-            .is_ok();
+            .access(&image)
+            .is_allowed(Operation::ClusterAction, Resource::CLUSTER);
     let wanted =
         is_lookup.then(|| BTreeSet::from_iter(body.producer_ids.iter().map(|it| ProducerId(*it))));
     let topics = body.topics.iter().map(|topic| {

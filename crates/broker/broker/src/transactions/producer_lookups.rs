@@ -125,20 +125,31 @@ impl ProducerLookups {
             by_producer: lookup.by_producer,
             is_complete: lookup.missing_partitions.is_empty(),
         };
-        let mut reconciled = 0;
+        let mut reconciled = Vec::new();
         for leadership in lookup.coordinators {
             self.txn_coordinator
                 .write_in_epoch(cx, leadership, |transactions, step| {
-                    reconciled += transactions.reconcile(&reports, step);
+                    reconciled.extend(transactions.reconcile(&reports, step));
                 });
+        }
+        let fenced = reconciled
+            .iter()
+            .filter(|it| it.epoch.0 == i16::MAX)
+            .count();
+        if fenced > 0 {
+            tracing::warn!(
+                producers = fenced,
+                "fenced transactional producers, because __transaction_state may have lost their \
+                 records: restart them"
+            );
         }
         if let Some((partition, error)) = lookup
             .missing_partitions
             .pop_first()
-            .filter(|_| reconciled > 0)
+            .filter(|_| !reconciled.is_empty())
         {
             tracing::warn!(
-                transactional_ids = reconciled,
+                transactional_ids = reconciled.len(),
                 ?error,
                 "__transaction_state may have lost records, and no leader has reported the open \
                  transactions of {partition}: continuing without them"

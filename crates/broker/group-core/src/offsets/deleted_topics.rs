@@ -4,14 +4,18 @@
 //! copy stays in the log until compaction. All coordinators load their logs after a restore.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use coordinator_core::Step;
-use types::{PartitionIndex, Timestamp, TopicId, TopicName};
+use types::{Instant, PartitionIndex, Timestamp, TopicId, TopicName};
 
 use super::tombstone;
 use crate::records::append_in_batches;
-use crate::{CommittedOffset, GroupId, GroupRecord, Groups};
+use crate::{CommittedOffset, GroupId, GroupRecord, GroupState, Groups};
 
+/// Deletions are not retried, so their batches must fit even a low `max.message.bytes`.
+const DELETION_BATCH_BYTES: usize = 16 * 1024;
+const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 /// The expiry time that marks a copy.
 const TOPIC_DELETED: Option<Timestamp> = Some(Timestamp(0));
 
@@ -23,11 +27,24 @@ impl CommittedOffset {
     }
 }
 
-/// The marked copies that no commit has replaced. It is empty once the log is loaded.
 #[derive(Default, Debug)]
-pub(crate) struct DeletedOffsets(BTreeMap<(TopicId, PartitionIndex, GroupId), CommittedOffset>);
+pub(crate) struct DeletedOffsets {
+    /// The marked copies that no commit has replaced. It is empty once the log is loaded.
+    copies: BTreeMap<(TopicId, PartitionIndex, GroupId), CommittedOffset>,
+    /// The offsets that are back in memory only, with the sequence numbers of their entries.
+    unwritten: Vec<(GroupRecord, u64)>,
+    next_write: Instant,
+}
 
 impl DeletedOffsets {
+    pub(crate) fn next_deadline(&self) -> Instant {
+        if self.unwritten.is_empty() {
+            Instant::NEVER
+        } else {
+            self.next_write
+        }
+    }
+
     pub(crate) fn replay(&mut self, record: &GroupRecord) {
         if let GroupRecord::Offset {
             group,
@@ -38,9 +55,9 @@ impl DeletedOffsets {
         {
             let key = || (value.topic_id, *partition, group.clone());
             if value.is_of_deleted_topic() {
-                self.0.insert(key(), value.clone());
-            } else if !self.0.is_empty() {
-                self.0.remove(&key());
+                self.copies.insert(key(), value.clone());
+            } else if !self.copies.is_empty() {
+                self.copies.remove(&key());
             }
         }
     }
@@ -48,37 +65,54 @@ impl DeletedOffsets {
 
 impl Groups {
     /// Deletes all offsets of deleted topics.
-    pub fn topics_deleted(&mut self, topics: &[TopicName], step: &mut Step<'_, Self>) {
-        let mut records = Vec::new();
+    pub fn topics_deleted(&mut self, topics: &[(TopicName, TopicId)], step: &mut Step<'_, Self>) {
+        let (mut batch, mut bytes) = (Vec::new(), 0);
         for (group, offsets) in self.offsets.groups() {
-            for topic in topics {
+            for (topic, id) in topics {
                 for (&partition, entry) in offsets.get(topic).into_iter().flatten() {
-                    // The offset may belong to a topic that was created again in the same update.
-                    let last = entry.committed.clone().filter(|it| {
-                        !it.topic_id.is_zero() && self.cluster.topic_name(it.topic_id).is_none()
-                    });
-                    records.extend(last.map(|it| GroupRecord::Offset {
+                    // A copy would create a group again whose deletion is pending.
+                    let last = entry
+                        .committed
+                        .clone()
+                        .filter(|it| !it.is_of_other_topic(*id) && self.is_alive(group));
+                    let copy = last.map(|it| GroupRecord::Offset {
                         group: group.clone(),
                         topic: topic.clone(),
                         partition,
                         value: Some(CommittedOffset {
                             expire_timestamp: TOPIC_DELETED,
+                            topic_id: *id,
                             ..it
                         }),
-                    }));
-                    records.push(tombstone(group, topic, partition));
+                    });
+                    for record in copy.into_iter().chain([tombstone(group, topic, partition)]) {
+                        bytes += record.size_estimate();
+                        batch.push(record);
+                    }
+                    if bytes >= DELETION_BATCH_BYTES {
+                        step.append(std::mem::take(&mut batch));
+                        bytes = 0;
+                    }
                 }
             }
         }
-        append_in_batches(records, step);
+        step.append(batch);
         self.forget_deleted_share_topics(step);
+    }
+
+    fn is_alive(&self, group: &GroupId) -> bool {
+        self.consumer.get(group).is_some()
+            || self.streams.get(group).is_some()
+            || self
+                .groups
+                .get(group)
+                .is_some_and(|it| it.state != GroupState::Dead)
     }
 
     /// Commits the offsets of topics that exist again. They are visible at once, because the log
     /// may have too few replicas for writes just after a restore.
     pub(crate) fn restore_deleted_offsets(&mut self, step: &mut Step<'_, Self>) {
-        let mut records = Vec::new();
-        for ((id, partition, group), last) in std::mem::take(&mut self.offsets.deleted).0 {
+        for ((id, partition, group), last) in std::mem::take(&mut self.offsets.deleted.copies) {
             let Some(topic) = self.cluster.topic_name(id) else {
                 continue;
             };
@@ -98,7 +132,39 @@ impl Groups {
                     value,
                 };
                 self.replay_committed(&record);
-                records.push(record);
+                self.offsets
+                    .deleted
+                    .unwritten
+                    .push((record, self.offsets.last_sequence));
+            }
+        }
+        self.write_restored_offsets(step);
+    }
+
+    /// Appends the restored offsets until any record for them is committed.
+    pub(crate) fn write_restored_offsets(&mut self, step: &mut Step<'_, Self>) {
+        if step.now.instant < self.offsets.deleted.next_deadline() {
+            return;
+        }
+        self.offsets.deleted.next_write = step.now.instant + RETRY_INTERVAL;
+        let mut records = Vec::new();
+        for (record, sequence) in std::mem::take(&mut self.offsets.deleted.unwritten) {
+            if let GroupRecord::Offset {
+                group,
+                topic,
+                partition,
+                ..
+            } = &record
+                && let Some(entry) = self
+                    .offsets
+                    .entry(group, topic, *partition)
+                    .filter(|it| it.sequence == sequence)
+            {
+                // It must not overwrite a newer offset.
+                if entry.writes_pending == 0 && entry.open_transactions == 0 {
+                    records.push(record.clone());
+                }
+                self.offsets.deleted.unwritten.push((record, sequence));
             }
         }
         append_in_batches(records, step);

@@ -6,7 +6,7 @@
 use std::collections::BTreeSet;
 
 use log_state::ProducerView;
-use types::{LeaderEpoch, Offset, ProducerId};
+use types::{LeaderEpoch, Offset, ProducerId, Timestamp};
 
 use super::{HostedPartition, OpenTransaction, PartitionState};
 
@@ -16,6 +16,8 @@ pub(super) struct InDoubt {
     loss_epoch: LeaderEpoch,
     /// The producers that may write, because their coordinators know no outcome.
     released: BTreeSet<ProducerId>,
+    /// The producers whose last marker only replaces a lost one, so that its time means nothing.
+    repaired: BTreeSet<ProducerId>,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -41,6 +43,7 @@ impl InDoubt {
     pub(super) fn set_loss_epoch(&mut self, epoch: LeaderEpoch) {
         if std::mem::replace(&mut self.loss_epoch, epoch) != epoch {
             self.released.clear();
+            self.repaired.clear();
         }
     }
 }
@@ -74,6 +77,7 @@ impl HostedPartition {
         if state.is_retired || state.replica.leader().is_none() || state.awaits_remote_records() {
             return None;
         }
+        state.in_doubt.repaired.remove(&id);
         // The append handles a read error.
         let producer = state.log.producers().ok().and_then(|all| all.get(id));
         let leader_epoch = state.replica.leader_epoch();
@@ -116,10 +120,25 @@ impl HostedPartition {
             return None;
         }
         let producers = state.log.producers().ok()?;
-        let found = Vec::from_iter(producers.iter().filter(|it| ids.contains(&it.producer_id)));
+        let mut found = Vec::from_iter(producers.iter().filter(|it| ids.contains(&it.producer_id)));
+        for producer in found
+            .iter_mut()
+            .filter(|it| state.in_doubt.repaired.contains(&it.producer_id))
+        {
+            producer.last_timestamp = Timestamp::NONE;
+            producer.markers.last_marker_at = Timestamp::NONE;
+        }
         let mut found_ids = found.iter().map(|it| it.producer_id);
         let is_in_doubt = found_ids.any(|id| state.awaits_outcome(id) || state.has_lost_marker(id));
         (!is_in_doubt).then_some(found)
+    }
+
+    /// Notes that the lost marker of a transaction is about to be written again.
+    pub fn note_repair(&self, transaction: &InDoubtTransaction) {
+        self.lock()
+            .in_doubt
+            .repaired
+            .insert(transaction.open.producer_id);
     }
 
     /// Lets the producer of a transaction write again.

@@ -201,31 +201,6 @@ fn state_of_deleted_topic_is_removed_at_second_check() {
 }
 
 #[test]
-fn first_initialization_after_restore_keeps_the_progress() {
-    struct Restored;
-    impl ClusterTopics for Restored {
-        fn partition_count(&self, _: TopicId) -> usize {
-            1
-        }
-
-        fn last_rollback(&self) -> i32 {
-            100
-        }
-    }
-    let mut fixture = Fixture::initialized();
-    fixture.write((2, 0), 9, ACCEPTED).unwrap();
-    for (state_epoch, start) in [(101, 9), (102, -1)] {
-        fixture
-            .run(|it, step| {
-                it.set_topics(Arc::new(Restored));
-                it.initialize(key(), state_epoch, Offset::NONE, LeaderEpoch(0), step)
-            })
-            .unwrap();
-        assert_eq!(fixture.read(0).0, start);
-    }
-}
-
-#[test]
 fn repeated_initialization_keeps_the_progress() {
     let mut fixture = Fixture::load(&[]);
     let initialize = |fixture: &mut Fixture, offset| {

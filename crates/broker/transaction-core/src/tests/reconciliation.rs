@@ -112,7 +112,7 @@ fn lost_decision_reaches_the_remaining_partitions() {
 
 #[test]
 fn offline_partition_fences_producer_only_after_rewind() {
-    for (rewind, state) in [(0, State::Ongoing), (5, State::CompleteAbort)] {
+    for rewind in [0, 5] {
         let (mut simulation, running) = begin(TransactionVersion::INITIAL);
         simulation.loss_epochs.rewind = LeaderEpoch(rewind);
         elect_uncleanly(&mut simulation, 2);
@@ -123,11 +123,16 @@ fn offline_partition_fences_producer_only_after_rewind() {
         );
         simulation.advance(Duration::from_secs(30));
         look_up(&mut simulation, &[], false);
-        assert_eq!(simulation.transaction().state, state);
+        assert_eq!(simulation.transaction().state, State::Ongoing);
         assert_eq!(
             simulation.end_transaction(running, true).is_ok(),
             rewind == 0
         );
+        if rewind > 0 {
+            assert_eq!(simulation.init_producer(None), Err(ConcurrentTransactions));
+            assert!(!simulation.markers[0].is_commit);
+            assert_eq!(simulation.init_producer(None), Ok(producer(2000, 0)));
+        }
     }
 }
 
@@ -204,6 +209,27 @@ fn rewind_fences_producer_without_open_transaction() {
     simulation.loss_epochs.rewind = LeaderEpoch(5);
     elect_uncleanly(&mut simulation, 4);
     look_up(&mut simulation, &[], true);
+    assert_eq!(
+        simulation.end_transaction(running, true),
+        Err(ProducerFenced)
+    );
+}
+
+#[test]
+fn repeated_commit_does_not_hide_later_marker() {
+    let (mut simulation, running) = begin(TransactionVersion::INITIAL);
+    assert!(simulation.end_transaction(running, true).is_ok());
+    let last_marker_at = Timestamp(simulation.now.wall.0 + 1);
+    simulation.advance(Duration::from_secs(1));
+    elect_uncleanly(&mut simulation, 3);
+    look_up(
+        &mut simulation,
+        &[ProducerReport {
+            last_marker_at,
+            ..open(1, 0)
+        }],
+        true,
+    );
     assert_eq!(
         simulation.end_transaction(running, true),
         Err(ProducerFenced)

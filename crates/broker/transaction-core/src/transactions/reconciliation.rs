@@ -16,7 +16,8 @@ use types::{Instant, LeaderEpoch, ProducerEpoch, ProducerId, Timestamp, TopicPar
 
 use super::{RECORDS_PER_BATCH_MAX, Transactions};
 use crate::{
-    State, Transaction, TransactionError, TransactionRecord, TransactionVersion, TransactionalId,
+    Producer, State, Transaction, TransactionError, TransactionRecord, TransactionVersion,
+    TransactionalId,
 };
 
 /// How long producers wait for partitions that are offline. It is half of Java's `max.block.ms`.
@@ -149,9 +150,13 @@ impl Transactions {
         })
     }
 
-    /// Applies the result of a lookup, and returns the number of reconciled IDs. An incomplete
+    /// Applies the result of a lookup, and returns the reconciled IDs' producers. An incomplete
     /// result counts only after a timeout.
-    pub fn reconcile(&mut self, reports: &ProducerReports, step: &mut Step<'_, Self>) -> usize {
+    pub fn reconcile(
+        &mut self,
+        reports: &ProducerReports,
+        step: &mut Step<'_, Self>,
+    ) -> Vec<Producer> {
         let now = step.now.instant;
         let elapsed = now.since(self.reconciliation.started_at.unwrap_or(now));
         let backoff = (elapsed / 2).clamp(BACKOFF_MIN, BACKOFF_MAX);
@@ -159,7 +164,7 @@ impl Transactions {
         if reports.is_complete {
             self.reconciliation.started_at = None;
         } else if elapsed < LOOKUP_TIMEOUT {
-            return 0;
+            return Vec::new();
         }
         let mut records = Vec::new();
         for id in self.reconciliation.pending.clone() {
@@ -173,7 +178,10 @@ impl Transactions {
         for batch in records.chunks(RECORDS_PER_BATCH_MAX) {
             step.append(batch.to_vec());
         }
-        records.len()
+        records
+            .iter()
+            .filter_map(|it| Some(it.value.as_ref()?.producer))
+            .collect()
     }
 
     fn corrected(
@@ -209,16 +217,16 @@ impl Transactions {
         });
         // An unclean election prefers availability. After a rewind, only the records of an open
         // transaction are worth any risk.
-        let is_trusted =
-            stored.reconciled_epoch.max(LeaderEpoch(0)) >= rewind || is_complete && is_open;
-        if has_lost_decision || !is_trusted {
+        let is_rewound = stored.reconciled_epoch.max(LeaderEpoch(0)) < rewind;
+        if has_lost_decision || is_rewound && !(is_complete && is_open) {
             // The highest epoch also fences those that no leader has reported.
             let all = ProducerEpoch(0)..=ProducerEpoch(i16::MAX);
-            next = with_open_partitions(stored, all, reports, now).fenced(
-                TransactionVersion::INITIAL,
-                None,
-                now,
-            );
+            next = with_open_partitions(stored, all, reports, now);
+            // The original log may return, so leave the abort to a new producer or to the leaders.
+            match is_rewound && next.state == State::Ongoing {
+                true => next.started_at = now,
+                false => next = next.fenced(TransactionVersion::INITIAL, None, now),
+            }
         }
         next.reconciled_epoch = branch;
         Ok(next)

@@ -22,7 +22,7 @@ use protocol::records::{CoordinatorKey, decode_value, encode_key, encode_value};
 use records::Compression;
 use replicas::runtime::shared::Shared;
 use settings::BrokerConfig;
-use types::TopicName;
+use types::{TopicId, TopicName};
 
 use super::cluster_snapshot::ClusterSnapshot;
 use crate::coordinator::{StorageConfig, StoredShard};
@@ -142,7 +142,7 @@ impl StoredShard for Groups {
         Self::has_work(self)
     }
 
-    fn topics_deleted(&mut self, topics: &[TopicName], step: &mut Step<'_, Self>) {
+    fn topics_deleted(&mut self, topics: &[(TopicName, TopicId)], step: &mut Step<'_, Self>) {
         Self::topics_deleted(self, topics, step);
     }
 }

@@ -79,10 +79,6 @@ impl ClusterTopics for KnownTopics {
         partition.map(|it| it.branches.clone()).unwrap_or_default()
     }
 
-    fn last_rollback(&self) -> i32 {
-        self.0.last_rollback().0
-    }
-
     fn may_lack_topics(&self) -> bool {
         self.0.has_unaccepted_rollback()
     }

@@ -110,12 +110,11 @@ impl HangingTransactions {
                     let answers = locked(&lookup).take_answers(coordinator, &response);
                     for (hosted, transaction, outcome) in answers {
                         match outcome {
-                            Some(committed) => this.end_transaction(
-                                cx,
-                                &hosted,
-                                &transaction.open,
-                                Resolution::commit_if(committed),
-                            ),
+                            Some(committed) => {
+                                hosted.note_repair(&transaction);
+                                let resolution = Resolution::commit_if(committed);
+                                this.end_transaction(cx, &hosted, &transaction.open, resolution);
+                            }
                             None => hosted.release_producer(&transaction),
                         }
                     }
