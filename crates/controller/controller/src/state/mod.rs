@@ -104,6 +104,7 @@ pub(crate) struct State {
     pub(crate) last_call: Option<Now>,
     /// During shutdown, the deadline for the leadership transfer.
     stop_deadline: Option<Instant>,
+    /// Exits that wait until the metadata is on disk.
     deferred_exits: Vec<Output>,
     /// When the shutdown started to wait for the timeline file.
     save_started_at: Option<Instant>,

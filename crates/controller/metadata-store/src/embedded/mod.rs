@@ -41,7 +41,9 @@ use std::time::Duration;
 use bytes::Bytes;
 use environment::{CallError, CallId, Endpoint, JobId, Response};
 use metadata::{MetadataVersion, Record};
-use quorum_core::{EpochHistory, LogPosition, Quorum, QuorumDescription, State, VoterSet};
+use quorum_core::{
+    EpochHistory, Failure, LogPosition, Quorum, QuorumDescription, RequestTag, State, VoterSet,
+};
 use types::{BrokerId, ControllerEpoch, DirectoryId, Instant, Now, Offset, Timestamp};
 
 use crate::{Effects, FetchedLog, LogFetch, Store, StoreEvent, Ticket};
@@ -146,7 +148,7 @@ pub struct Embedded {
     /// Whether files are lost, and could not be written again yet.
     is_rewrite_pending: bool,
     /// The requests that were dropped meanwhile. They fail afterwards.
-    unsent_fetches: Vec<quorum_core::RequestTag>,
+    unsent_fetches: Vec<RequestTag>,
     /// The in-flight flush and the offset up to which it covers the log. Truncation lowers the
     /// offset.
     pub(crate) in_flight_flush: Option<(JobId, Offset)>,
@@ -426,13 +428,8 @@ impl Store for Embedded {
         }
         let mut actions = Vec::new();
         for tag in self.unsent_fetches.drain(..) {
-            self.quorum.on_failure(
-                now.instant,
-                tag,
-                quorum_core::Failure::TimedOut,
-                &self.log,
-                &mut actions,
-            );
+            self.quorum
+                .on_failure(now.instant, tag, Failure::TimedOut, &self.log, &mut actions);
         }
         self.quorum.tick(now.instant, &self.log, &mut actions);
         self.execute_actions(now, actions, effects);
