@@ -64,8 +64,8 @@ pub(super) const CONSISTENCY: &[Mutant] = &[
         edits: &[
             edit(
                 VERDICT,
-                "(None, _) if !self.may_omit_ids => FENCE,",
-                "(None, _) if MUTATED || !self.may_omit_ids => FENCE,",
+                "(None, _) if !self.may_omit_ids => ABORT,",
+                "(None, _) if MUTATED || !self.may_omit_ids => ABORT,",
             ),
             edit(
                 "broker/broker/src/transactions/hanging/unfiltered.rs",
@@ -122,7 +122,7 @@ pub(super) const CONSISTENCY: &[Mutant] = &[
             VERDICT,
             "\"Empty\" | \"CompleteAbort\" | \"CompleteCommit\" | \"Dead\" => ABORT,",
             "\"CompleteCommit\" if MUTATED && epoch.0.checked_add(1) == \
-             Some(state.producer_epoch) => Verdict::Hanging(Resolution::Commit),\n\"Empty\" | \
+             Some(state.producer_epoch) => Verdict::Hanging { committed: true },\n\"Empty\" | \
              \"CompleteAbort\" | \"CompleteCommit\" | \"Dead\" => ABORT,",
         )],
     },

@@ -90,23 +90,9 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
     ),
     (
         &[Mutant {
-            name: "lost state: a forgotten transaction is aborted without a trace",
-            edits: &[edit(
-                "broker/broker/src/transactions/hanging/mod.rs",
-                "resolution == Resolution::Fence",
-                "resolution == Resolution::Fence && !MUTATED",
-            )],
-        }],
-        Finder::Test {
-            target: "clusters",
-            name: "commit_after_missing_volume",
-        },
-    ),
-    (
-        &[Mutant {
             name: "lost state: segments that are put back are deleted again",
             edits: &[edit(
-                "storage/partition-log/src/returned_segments.rs",
+                "storage/partition-log/src/undeletion.rs",
                 "if self.may_start_remotely() { 0 }",
                 "if MUTATED || self.may_start_remotely() { 0 }",
             )],
@@ -246,7 +232,7 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         &[Mutant {
             name: "lost state: the checkpoint deletes returned segments at the next start",
             edits: &[edit(
-                "storage/partition-log/src/returned_segments.rs",
+                "storage/partition-log/src/undeletion.rs",
                 ".set_log_start(self.partition(), start)",
                 ".set_log_start(self.partition(), if MUTATED { self.marked_start } else { start })",
             )],
@@ -331,7 +317,7 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         &[Mutant {
             name: "lost state: returned segments have no copy",
             edits: &[edit(
-                "storage/partition-log/src/returned_segments.rs",
+                "storage/partition-log/src/undeletion.rs",
                 "(start..end).contains(&it.base)",
                 "(start..end).contains(&it.base) && !MUTATED",
             )],

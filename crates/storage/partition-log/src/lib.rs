@@ -58,7 +58,6 @@ mod replay;
 mod reservation;
 mod retention;
 mod returned_files;
-mod returned_segments;
 mod scan;
 mod scrub;
 mod segment;
@@ -72,6 +71,7 @@ mod tiering;
 mod time_lookup;
 mod transaction_index;
 mod truncation;
+mod undeletion;
 mod unread;
 
 pub use append::{AppendInfo, LeaderBatch};

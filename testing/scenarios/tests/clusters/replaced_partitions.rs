@@ -471,12 +471,14 @@ fn unclean_election_waits_for_replica_that_is_leaving_isr() {
 #[test]
 fn followers_correct_too_high_epoch_in_checkpoint_of_leader() {
     let fixture = &mut start_ledger(1, setups().next().unwrap(), "");
-    for _ in 0..2 {
-        for member in [3, 2, 1] {
-            fixture.stop_node(member);
-        }
-        recover(fixture);
-    }
+    // The epochs of a small log are always read from its batches.
+    let batch = fixture.batch(Some(&[1]), Some(&vec![1; 500_000]));
+    assert_eq!(
+        fixture
+            .produce_to(1, &scenarios::produce_request(TOPIC, 0, batch))
+            .error_code,
+        0
+    );
     for member in [3, 2, 1] {
         fixture.stop_node(member);
     }
@@ -485,7 +487,9 @@ fn followers_correct_too_high_epoch_in_checkpoint_of_leader() {
         .disk(1)
         .write_atomically(path.as_ref(), b"0\n1\n1 0\n")
         .unwrap();
-    assert_recovers_with(fixture, &[0]);
+    fixture.start_node(1);
+    fixture.run_for_secs(5);
+    assert_recovers_with(fixture, &[0, 1]);
     assert!(
         REPLICAS
             .into_iter()

@@ -59,18 +59,6 @@ pub struct OpenTransaction {
 }
 
 impl OpenTransaction {
-    /// Returns the marker with which a leader ends this transaction by itself.
-    #[must_use]
-    pub fn marker(&self, committed: bool) -> Marker {
-        Marker {
-            producer_id: self.producer_id,
-            producer_epoch: self.producer_epoch,
-            is_epoch_bumped: false,
-            coordinator_epoch: self.coordinator_epoch,
-            committed,
-        }
-    }
-
     pub(super) fn from_producer(producer: &ProducerView) -> Option<Self> {
         Some(Self {
             producer_id: producer.producer_id,
@@ -135,10 +123,17 @@ impl HostedPartition {
         self: &Arc<Self>,
         now: Now,
         transaction: &OpenTransaction,
-        marker: &Marker,
+        committed: bool,
         brokers: &dyn BrokerView,
         effects: &mut Effects,
     ) -> bool {
+        let marker = Marker {
+            producer_id: transaction.producer_id,
+            producer_epoch: transaction.producer_epoch,
+            is_epoch_bumped: false,
+            coordinator_epoch: transaction.coordinator_epoch,
+            committed,
+        };
         let Ok(batch) = marker.to_batch(now) else {
             return false;
         };
@@ -148,7 +143,7 @@ impl HostedPartition {
             if producer.and_then(|it| OpenTransaction::from_producer(&it)) != Some(*transaction) {
                 return (false, ReplicaEffects::default());
             }
-            match hosted.write_marker(now, marker, &batch, brokers) {
+            match hosted.write_marker(now, &marker, &batch, brokers) {
                 Ok((_, replica_effects)) => (true, replica_effects),
                 Err(_) => (false, ReplicaEffects::default()),
             }

@@ -42,13 +42,7 @@ impl TieredReplica<'_> {
                 if !hosted.lock().has_lost_marker(open.producer_id) {
                     continue;
                 }
-                if !hosted.end_hanging_transaction(
-                    cx.now,
-                    &open,
-                    &open.marker(false),
-                    &view,
-                    &mut cx.effects,
-                ) {
+                if !hosted.end_hanging_transaction(cx.now, &open, false, &view, &mut cx.effects) {
                     return Err("cannot abort a transaction, because the partition rejects writes");
                 }
                 tracing::warn!(partition = %hosted.name, first_offset = %open.first_offset,

@@ -35,7 +35,7 @@ use types::{
 };
 
 use self::unfiltered::UNFILTERED;
-use self::verdict::{Evidence, Resolution, TransactionDescription, Verdict};
+use self::verdict::{Evidence, TransactionDescription, Verdict};
 use crate::api::access::Topics;
 use crate::coordinator::{Leadership, partition_for_key};
 use crate::groups::GroupCoordinator;
@@ -323,19 +323,19 @@ impl HangingTransactions {
             let partition = (topic.name.as_str(), key.partition);
             let epoch = transaction.producer_epoch;
             let verdict = lookup.evidence.verdict(partition, key.producer_id, epoch);
-            let Verdict::Hanging(resolution) = verdict else {
+            let Verdict::Hanging { committed } = verdict else {
                 state.suspected.remove(&key);
                 continue;
             };
             let before = state.suspected.insert(key, lookup.coordinators.clone());
             if before.as_ref() == Some(&lookup.coordinators) {
-                hanging.push((key, transaction, resolution));
+                hanging.push((key, transaction, committed));
             }
         }
         drop((state, image));
-        for (key, transaction, resolution) in hanging {
+        for (key, transaction, committed) in hanging {
             if let Some(hosted) = self.replicas.partitions.get(key.topic, key.partition) {
-                self.end_transaction(cx, &hosted, &transaction, resolution);
+                self.end_transaction(cx, &hosted, &transaction, committed);
             }
         }
     }
@@ -347,7 +347,7 @@ impl HangingTransactions {
         cx: &mut Context<'_>,
         hosted: &Arc<HostedPartition>,
         transaction: &OpenTransaction,
-        resolution: Resolution,
+        committed: bool,
     ) {
         // A backup that lacks the marker may lack some of the records too.
         let restored = self
@@ -358,17 +358,13 @@ impl HangingTransactions {
         let is_restored = restored
             .iter()
             .any(|it| it == hosted.name.topic.as_str() || it == TRANSACTION_STATE);
-        let committed = resolution == Resolution::Commit && !is_restored;
-        let mut marker = transaction.marker(committed);
-        if resolution == Resolution::Fence {
-            marker.producer_epoch.0 = marker.producer_epoch.0.saturating_add(1);
-        }
+        let committed = committed && !is_restored;
         let mut ended = false;
         if hosted.name.topic.as_str() == CONSUMER_OFFSETS {
             let end = TransactionEnd {
                 producer: Producer {
-                    id: marker.producer_id,
-                    epoch: marker.producer_epoch,
+                    id: transaction.producer_id,
+                    epoch: transaction.producer_epoch,
                 },
                 is_epoch_bumped: false,
                 coordinator_epoch: transaction.coordinator_epoch,
@@ -389,7 +385,7 @@ impl HangingTransactions {
             ended = hosted.end_hanging_transaction(
                 cx.now,
                 transaction,
-                &marker,
+                committed,
                 &view,
                 &mut cx.effects,
             );

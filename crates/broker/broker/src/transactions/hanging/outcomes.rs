@@ -15,7 +15,6 @@ use replicas::runtime::sync::Mutex;
 use transaction_core::{LogPosition, Producer, Transactions};
 use types::{BrokerId, LeaderEpoch, Offset, PartitionIndex, ProducerEpoch, ProducerId};
 
-use super::verdict::Resolution;
 use super::{CoordinatorLeaders, HangingTransactions, coordinator_leaders, unfiltered};
 use crate::coordinator::Leadership;
 
@@ -112,8 +111,7 @@ impl HangingTransactions {
                         match outcome {
                             Some(committed) => {
                                 hosted.note_repair(&transaction);
-                                let resolution = Resolution::commit_if(committed);
-                                this.end_transaction(cx, &hosted, &transaction.open, resolution);
+                                this.end_transaction(cx, &hosted, &transaction.open, committed);
                             }
                             None => hosted.release_producer(&transaction),
                         }

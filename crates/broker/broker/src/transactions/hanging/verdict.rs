@@ -28,27 +28,10 @@ pub(super) enum Verdict {
     /// The responses may be incomplete and prove nothing.
     Inconclusive,
     /// No coordinator will end it.
-    Hanging(Resolution),
+    Hanging { committed: bool },
 }
 
-/// How a leader ends a transaction by itself.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum Resolution {
-    Commit,
-    Abort,
-    /// An abort that bumps the producer epoch, because no coordinator knows that epoch. If a log
-    /// that has it returns, its coordinator learns from this that the transaction must not commit.
-    Fence,
-}
-
-impl Resolution {
-    pub(super) fn commit_if(is_commit: bool) -> Self {
-        if is_commit { Self::Commit } else { Self::Abort }
-    }
-}
-
-const ABORT: Verdict = Verdict::Hanging(Resolution::Abort);
-const FENCE: Verdict = Verdict::Hanging(Resolution::Fence);
+const ABORT: Verdict = Verdict::Hanging { committed: false };
 
 impl Evidence {
     /// Returns the verdict on the transaction that a producer has open in a partition.
@@ -62,7 +45,7 @@ impl Evidence {
         let mut matching = descriptions.filter(|it| it.state.producer_id == producer_id.0);
         match (matching.next(), matching.next()) {
             (Some(description), None) => description.verdict(partition, epoch),
-            (None, _) if !self.may_omit_ids => FENCE,
+            (None, _) if !self.may_omit_ids => ABORT,
             // A producer id belongs to one transactional id, so two entries contradict each other.
             _ => Verdict::Inconclusive,
         }
@@ -79,7 +62,7 @@ impl TransactionDescription {
         // an older epoch, it has lost records in an unclean election and will never end this
         // transaction.
         if state.producer_epoch < epoch.0 {
-            return FENCE;
+            return ABORT;
         }
         match &*state.transaction_state {
             // The producer has begun a newer transaction. Abort the old one now, or the newer
@@ -95,9 +78,9 @@ impl TransactionDescription {
             // committed. It may refer to a later transaction in the same epoch or, after a producer
             // restart, in the next one.
             "Empty" | "CompleteAbort" | "CompleteCommit" | "Dead" => ABORT,
-            COMMITTED_WITH_EPOCH_BUMP => Verdict::Hanging(Resolution::commit_if(
-                epoch.0.checked_add(1) == Some(state.producer_epoch),
-            )),
+            COMMITTED_WITH_EPOCH_BUMP => Verdict::Hanging {
+                committed: epoch.0.checked_add(1) == Some(state.producer_epoch),
+            },
             _ => Verdict::Open,
         }
     }
@@ -139,8 +122,8 @@ mod tests {
 
     #[test]
     fn transaction_missing_from_filtered_response_is_not_aborted() {
-        for (states, expected) in [(&[][..], FENCE), (&[state("Ongoing", 4, &[])], ABORT)] {
-            assert_eq!(verdict(true, states), expected);
+        for states in [&[][..], &[state("Ongoing", 4, &[])]] {
+            assert_eq!(verdict(true, states), ABORT);
             assert_eq!(verdict(false, states), Verdict::Inconclusive);
         }
     }
@@ -152,10 +135,10 @@ mod tests {
             (state("Ongoing", 4, &[0]), ABORT),
             (state("Ongoing", 5, &[1]), ABORT),
             (state("PrepareCommit", 5, &[]), Verdict::Open),
-            (state("PrepareCommit", 3, &[1]), FENCE),
+            (state("PrepareCommit", 3, &[1]), ABORT),
             (state(UNRECONCILED, 3, &[]), Verdict::Inconclusive),
             (state("CompleteAbort", 5, &[]), ABORT),
-            (state("CompleteCommit", 3, &[]), FENCE),
+            (state("CompleteCommit", 3, &[]), ABORT),
             (state("CompleteCommit", 6, &[]), ABORT),
         ] {
             for is_unfiltered in [false, true] {
@@ -175,11 +158,7 @@ mod tests {
             ("CompleteCommit", 5, false),
         ] {
             let actual = verdict(true, &[state(name, epoch, &[])]);
-            assert_eq!(
-                actual,
-                Verdict::Hanging(Resolution::commit_if(committed)),
-                "{name} {epoch}"
-            );
+            assert_eq!(actual, Verdict::Hanging { committed }, "{name} {epoch}");
         }
     }
 
