@@ -34,7 +34,11 @@ pub(crate) fn assert_transition(previous: Option<&Transaction>, record: &Transac
 /// decision.
 pub(crate) fn is_reconciliation(previous: &Transaction, next: &Transaction) -> bool {
     let (old, new) = (previous.producer, next.producer);
-    !previous.state.is_ending()
+    let completes_abort = (previous.state, next.state)
+        == (State::PrepareAbort, State::CompleteAbort)
+        && !previous.client_version.bumps_epoch()
+        && next.partitions.is_empty();
+    (!previous.state.is_ending() || completes_abort)
         && new.id == old.id
         && (new.epoch > old.epoch
             || new.epoch == old.epoch && next.partitions.is_superset(&previous.partitions))
@@ -64,7 +68,6 @@ fn is_valid_producer_change(previous: &Transaction, next: &Transaction) -> bool 
         State::Ongoing => new == old,
         State::PrepareCommit | State::PrepareAbort => is_same_id,
         State::Empty => is_same_id || (is_new_id && (old.is_exhausted() || is_new_producer)),
-        State::CompleteAbort if !previous.client_version.bumps_epoch() => is_same_id,
         State::CompleteCommit | State::CompleteAbort => {
             new == old || (is_new_id && previous.next_producer_id != ProducerId::NONE)
         }

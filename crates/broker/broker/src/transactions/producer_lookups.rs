@@ -93,7 +93,7 @@ impl ProducerLookups {
                 .flatten()
                 .map(|it| (it.clone(), ErrorCode::LeaderNotAvailable))
                 .collect(),
-            // The last step of this function counts as one.
+            // Includes the final call below, which completes a lookup without partitions.
             pending_responses: by_leader.len() + 1,
         });
         drop(state);
