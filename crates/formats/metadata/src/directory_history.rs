@@ -56,6 +56,11 @@ pub struct DirectoryHistory {
     pub reporter: IncarnationId,
     /// Its log directory if it has only one, which metadata versions before 3.7-IV2 do not store.
     pub directory: Option<DirectoryId>,
+    /// The number of its log directories.
+    pub directory_count: usize,
+    /// Whether the broker may have started without one of its directories, and has not joined all
+    /// its ISRs since.
+    pub may_lack_directory: bool,
 }
 
 impl DirectoryHistory {
@@ -66,6 +71,8 @@ impl DirectoryHistory {
         shutdown: BrokerEpoch::NONE,
         reporter: IncarnationId::ZERO,
         directory: None,
+        directory_count: 0,
+        may_lack_directory: false,
     };
 
     fn parse(text: &str) -> Option<Self> {
@@ -84,6 +91,8 @@ impl DirectoryHistory {
             shutdown: BrokerEpoch(fields.next()?.parse().ok()?),
             reporter: fields.next()?.parse().ok()?,
             directory: fields.next().and_then(|it| it.parse().ok()),
+            directory_count: fields.next().and_then(|it| it.parse().ok()).unwrap_or(0),
+            may_lack_directory: fields.next() == Some("true"),
         })
     }
 
@@ -97,8 +106,13 @@ impl DirectoryHistory {
         };
         let directory = self.directory.map_or("-".to_owned(), |it| it.to_string());
         format!(
-            "{age} {} {} {} {} {directory}",
-            self.restored_at.0, self.run, self.shutdown, self.reporter
+            "{age} {} {} {} {} {directory} {} {}",
+            self.restored_at.0,
+            self.run,
+            self.shutdown,
+            self.reporter,
+            self.directory_count,
+            self.may_lack_directory
         )
     }
 

@@ -47,6 +47,12 @@ impl MetadataVersion {
     /// First level that supports unregistering controllers (KIP-1312).
     pub const CONTROLLER_REMOVAL: Self = Self(33);
 
+    /// Returns whether the metadata names the log directory of each replica (KIP-858).
+    #[must_use]
+    pub fn has_directories(self) -> bool {
+        self >= DIRECTORIES
+    }
+
     /// Returns whether a downgrade from this level to `lower` could lose metadata.
     #[must_use]
     pub fn is_lossy_downgrade_to(self, lower: Self) -> bool {

@@ -227,6 +227,12 @@ impl LogDirectory {
         self.environment.set_cluster_id(cluster_id)
     }
 
+    /// Returns whether Kafka or an earlier release has last used the directory.
+    #[must_use]
+    pub fn is_imported(&self) -> bool {
+        self.environment.is_imported
+    }
+
     #[must_use]
     pub fn restart(&self) -> Restart {
         self.restart

@@ -1,15 +1,18 @@
 //! A single partition with numbered records, for tests of an operator's mistakes.
 
 use bytes::Bytes;
+use environment::Disk as _;
+use metadata::Record;
+use metadata::records::FeatureLevelRecord;
 use protocol::messages::create_partitions::{
     CreatePartitionsAssignment, CreatePartitionsRequest, CreatePartitionsTopic,
 };
-use records::Batch;
+use records::{Batch, BatchBuilder};
 use scenarios::{
     Fixture, Layout, SAFE_DOWNGRADE, TOPIC, broker_id, delete_records_request, fetch_request,
     member_index, produce_request, reassign_request, update_feature_request,
 };
-use types::BrokerId;
+use types::{BrokerId, Offset, Timestamp};
 
 /// The members that have the replicas. Member 0 is the controller, and has none.
 pub(crate) const REPLICAS: [usize; 3] = [1, 2, 3];
@@ -24,12 +27,47 @@ pub(crate) const PROMPT_DELETION: &str = "log.segment.delete.delay.ms=0\n";
 pub(crate) struct Setup {
     pub(crate) layout: Layout,
     pub(crate) has_elr: bool,
+    /// Whether `metadata.version` is recent enough to name the replicas' log directories.
+    pub(crate) has_directories: bool,
 }
+
+pub(crate) const OLD_METADATA: Setup = Setup {
+    layout: Layout::Separate(3),
+    has_elr: false,
+    has_directories: false,
+};
 
 /// Returns both metadata stores, with and without the ELR feature. The quorum comes first.
 pub(crate) fn setups() -> impl Iterator<Item = Setup> {
     let layouts = [Layout::Separate(3), Layout::Zookeeper(4)].into_iter();
-    layouts.flat_map(|layout| [true, false].map(|has_elr| Setup { layout, has_elr }))
+    layouts.flat_map(|layout| {
+        [true, false].map(|has_elr| Setup {
+            layout,
+            has_elr,
+            has_directories: true,
+        })
+    })
+}
+
+/// Selects `metadata.version` 3.6-IV2 for a new quorum.
+fn format_with_old_version(fixture: &Fixture) {
+    let level = Record::from(FeatureLevelRecord {
+        name: "metadata.version".into(),
+        feature_level: 14,
+    });
+    let mut batch = BatchBuilder::new(Offset::ZERO);
+    batch.append(
+        Timestamp(0),
+        None,
+        Some(&level.encode().expect("a valid record")),
+        &[],
+    );
+    let disk = fixture.disk(0);
+    disk.create_dir_all("/data".as_ref())
+        .expect("a working disk");
+    disk.sync_dir("/".as_ref()).expect("a working disk");
+    disk.write_atomically("/data/bootstrap.checkpoint".as_ref(), &batch.build())
+        .expect("a working disk");
 }
 
 /// Starts a cluster, and writes the record 0 to all replicas.
@@ -37,10 +75,13 @@ pub(crate) fn start_ledger(seed: u64, setup: Setup, properties: &str) -> Fixture
     simulator::logging::install(None);
     println!("seed {seed}: {setup:?}");
     let mut fixture = Fixture::with_seed(seed, setup.layout, properties);
+    if !setup.has_directories {
+        format_with_old_version(&fixture);
+    }
     fixture.start_node(0);
     fixture.run_for_secs(3);
     fixture.start();
-    if !setup.has_elr {
+    if !setup.has_elr && setup.has_directories {
         let request = update_feature_request("eligible.leader.replicas.version", 0, SAFE_DOWNGRADE);
         assert_eq!(fixture.send(1, &request).error_code, 0);
     }

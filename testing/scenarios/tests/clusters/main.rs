@@ -66,6 +66,7 @@ mod topic_recreation;
 mod unclean_election;
 mod unclean_recovery;
 mod undone_deletions;
+mod unknown_directories;
 mod unsupported_requests;
 mod volumes;
 mod voters;

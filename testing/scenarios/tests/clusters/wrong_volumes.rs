@@ -1,14 +1,9 @@
 //! All brokers start with empty or former volumes.
 
-use environment::Disk as _;
-use metadata::Record;
-use metadata::records::FeatureLevelRecord;
-use records::BatchBuilder;
-use scenarios::{Fixture, Layout, TOPIC};
-use types::{Offset, Timestamp};
+use scenarios::{Fixture, TOPIC};
 
 use crate::ledger::{
-    REPLICAS, assert_recovers_with, leader, read_all, setups, start_ledger, write,
+    OLD_METADATA, REPLICAS, assert_recovers_with, leader, read_all, setups, start_ledger, write,
 };
 use crate::volumes::{copy_files, copy_log, use_directories};
 
@@ -135,22 +130,11 @@ fn unrelated_volume_that_returns_does_not_delay_election() {
 
 #[test]
 fn empty_volumes_are_recognized_in_metadata_without_directories() {
-    let fixture = &mut Fixture::new(Layout::Separate(3), "");
-    let level = Record::from(FeatureLevelRecord {
-        name: "metadata.version".into(),
-        feature_level: 14,
-    });
-    let mut batch = BatchBuilder::new(Offset::ZERO);
-    batch.append(Timestamp(0), None, Some(&level.encode().unwrap()), &[]);
-    let disk = fixture.disk(0);
-    disk.create_dir_all("/data".as_ref()).unwrap();
-    disk.write_atomically("/data/bootstrap.checkpoint".as_ref(), &batch.build())
-        .unwrap();
-    fixture.start();
+    let fixture = &mut start_ledger(1, OLD_METADATA, "");
     assert_eq!(fixture.image().level().0, 14);
-    fixture.create_assigned_topic(TOPIC, &[&[2, 3, 4]], &[]);
+
     fixture.create_assigned_topic("sole", &[&[4]], &[]);
-    write(fixture, 0);
+
     for _ in 0..2 {
         restart_all_with(fixture, "/empty", |_, _| {});
         assert_eq!(leader(fixture), None);

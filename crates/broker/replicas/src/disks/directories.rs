@@ -370,6 +370,9 @@ impl Replicas {
             self.fetcher.remove_partition((hosted.topic_id, index));
             self.directory_assignments
                 .remove_replica((hosted.topic_id, index));
+            if let Some(partition) = self.shared.image.load().partition(hosted.topic_id, index) {
+                self.report_offline_replica((hosted.topic_id, index), partition);
+            }
             let ended = hosted.retire(cx.now, &mut cx.effects, |log| {
                 log.abandon();
                 Ok(())

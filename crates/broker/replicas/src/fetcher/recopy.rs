@@ -8,10 +8,10 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use metadata::{INCOMPLETE_DIRECTORY, Image, LOST_DIRECTORY, PartitionRegistration};
+use metadata::{INCOMPLETE_DIRECTORY, Image, LeaderRecoveryState, PartitionRegistration};
 use partition_log::LogError;
 use replica_core::ReplicaEffects;
-use types::{Now, Offset};
+use types::{BrokerId, Now, Offset};
 
 use crate::Replicas;
 use crate::partitions::{Completeness, CopyReason, HostedPartition};
@@ -32,8 +32,9 @@ impl Replicas {
         registration: &PartitionRegistration,
     ) -> bool {
         let id = self.shared.id;
-        let is_blocked = registration.directory(id) == Some(INCOMPLETE_DIRECTORY);
-        let can_block = self.can_block_leadership(&self.shared.image.load(), registration);
+        let image = self.shared.image.load();
+        let is_blocked = is_known_incomplete(&image, registration, id);
+        let can_block = self.can_block_leadership(&image);
         let has_source = registration.has_other_leader(id);
         let is_needed = self.is_needed_for_writes(hosted);
         if let Err(error) = self.release_old_segments(cx.now, hosted, registration) {
@@ -55,7 +56,7 @@ impl Replicas {
                 || state
                     .log
                     .newest_timestamp()
-                    .is_ok_and(|it| it < Some(self.shared.image.load().restore_time(id))));
+                    .is_ok_and(|it| it < Some(image.restore_time(id))));
         match state.completeness {
             // Keep this log: it may be the only intact one if the leader has corrupt records.
             Completeness::Differs(difference @ CopyReason::MissedDeletions)
@@ -166,13 +167,17 @@ impl Replicas {
         let id = self.shared.id;
         let mut state = hosted.lock();
         state.check_missing_directory(id, registration)?;
-        if !state.log.has_lost_files() {
-            return Ok(false);
-        }
         let is_leader = registration.leader == id;
+        if !state.log.has_lost_files() {
+            // Without directories in the metadata, the controller can elect an unfinished copy.
+            return Ok(is_leader
+                && state.log.is_incomplete()
+                && !image.level().has_directories()
+                && registration.leader_recovery_state == LeaderRecoveryState::Recovered);
+        }
         if (registration.replicas == [id] && !state.log.was_removed())
             || (is_leader && state.is_last_resort_leader)
-            || (is_leader && !self.can_block_leadership(image, registration))
+            || (is_leader && !self.can_block_leadership(image))
         {
             if registration.replicas == [id]
                 && state.waits_for_remote_storage()
@@ -184,19 +189,18 @@ impl Replicas {
             }
             return state.log.clear_lost_files().map(|()| false);
         }
-        let is_removed = registration.directory(id) == Some(INCOMPLETE_DIRECTORY);
+        let is_removed = is_known_incomplete(image, registration, id);
         state.is_last_resort_leader =
             !registration.has_leader() && (state.is_last_resort_leader || is_removed);
         Ok(is_leader)
     }
 
-    /// Returns whether a directory assignment can block this replica from leading. With an old
-    /// `metadata.version`, the controller does not track directories.
-    fn can_block_leadership(&self, image: &Image, registration: &PartitionRegistration) -> bool {
-        let directory = registration.directory(self.shared.id);
-        let broker = image.broker(self.shared.id);
-        directory.is_some_and(|it| it == LOST_DIRECTORY || !it.is_reserved())
-            && broker.is_some_and(|it| !it.has_online_directory(INCOMPLETE_DIRECTORY))
+    /// Returns whether a directory assignment can block a replica from leading. If the metadata has
+    /// no directories, that needs a controller of this release, which records the broker's run.
+    fn can_block_leadership(&self, image: &Image) -> bool {
+        image.broker(self.shared.id).is_some_and(|it| {
+            !it.log_dirs.is_empty() || image.directory_history(it.id).reporter == it.incarnation_id
+        })
     }
 
     fn begin_copy(&self, cx: &mut Context<'_>, hosted: &Arc<HostedPartition>, reason: CopyReason) {
@@ -222,6 +226,14 @@ impl Replicas {
             }
         }
         self.resume_following(cx, hosted);
+    }
+}
+
+/// Returns whether the metadata shows that a replica lacks records.
+fn is_known_incomplete(image: &Image, partition: &PartitionRegistration, id: BrokerId) -> bool {
+    match image.level().has_directories() {
+        true => partition.directory(id) == Some(INCOMPLETE_DIRECTORY),
+        false => !partition.counts_as_complete(id),
     }
 }
 

@@ -134,6 +134,9 @@ impl Replicas {
         }
         let Some(hosted) = self.partitions.get(topic_id, index) else {
             // Its log is deferred, or could not be opened.
+            if self.offline_directories.contains_replica(topic_id, index) {
+                self.report_offline_replica((topic_id, index), after);
+            }
             return;
         };
         let must_yield = self.must_decline_leadership(&hosted, image, after);
@@ -146,7 +149,7 @@ impl Replicas {
         if hosted.needs_repair() {
             cx.effects.repairs.push(Arc::clone(&hosted));
         }
-        self.check_directory(&hosted, after);
+        self.check_directory(&hosted, image, after);
         let loss = image.last_loss(after);
         let mut state = hosted.lock();
         state.may_complete_reassignment =

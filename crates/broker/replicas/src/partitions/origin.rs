@@ -3,8 +3,7 @@
 use std::collections::BTreeSet;
 
 use metadata::{
-    DirectoryAge, HistoryStamp, INCOMPLETE_DIRECTORY, Image, MIGRATING_DIRECTORY,
-    PartitionRegistration, StampCheck,
+    DirectoryAge, HistoryStamp, INCOMPLETE_DIRECTORY, Image, PartitionRegistration, StampCheck,
 };
 use partition_log::{EndPosition, LogDirectory, LogError, PartitionLog, Recovery, RunId};
 use types::{BrokerEpoch, BrokerId, DirectoryId, LeaderEpoch, LogVersion};
@@ -19,8 +18,8 @@ use crate::{PartitionKey, Replicas};
 pub(crate) enum LogOrigin {
     /// See [`Cause::MissingDirectory`]. The log has not been compared with a leader's yet.
     MissingDirectory,
-    /// The log is empty, and has replaced that of another topic with its name.
-    Recreated,
+    /// The log is empty and must be compared with the others, but may never have had records.
+    PossiblyUnused,
     Other,
 }
 
@@ -32,8 +31,8 @@ pub(crate) struct Origins<'a> {
     newer_run: Option<RunId>,
     /// The previous run, if the directories were missing in it.
     missed_epoch: Option<BrokerEpoch>,
-    /// Whether none of the directories is one of the previous run.
-    is_replaced: bool,
+    /// Whether a directory of an earlier run may be missing.
+    may_lack_directory: bool,
     substitutes: &'a Substitutes,
 }
 
@@ -124,6 +123,15 @@ impl Origins<'_> {
         }
     }
 
+    /// Returns whether an election may rely on a log whose directory the metadata does not name.
+    fn may_be_in_any_directory(&self, partition: &PartitionRegistration) -> bool {
+        // A starting broker is in the ISR of a leader only if the partition is new.
+        partition
+            .directory(self.local)
+            .is_some_and(|it| it.is_reserved())
+            && (!partition.has_leader() || partition.eligible_leaders.contains(&self.local))
+    }
+
     /// Classifies a log that was just opened in `holder`, and records it if it is a substitute.
     pub(super) fn record(
         &self,
@@ -134,10 +142,11 @@ impl Origins<'_> {
         let (partition, key) = (new.registration, (new.topic_id, new.name.partition));
         let assigned = partition.directory(self.local);
         let original = assigned.filter(|it| self.is_absent(*it));
-        // Metadata versions before 3.7-IV2 assign no directories. A new partition had no log.
-        let is_new = partition.has_leader() && partition.in_sync.contains(&self.local);
-        let is_missing = original.is_some()
-            || assigned == Some(MIGRATING_DIRECTORY) && self.is_replaced && !is_new;
+        let is_unlocated = (!log.exists() || recovery.reinstated.is_some())
+            && self.may_be_in_any_directory(partition);
+        let is_missing = original.is_some() || is_unlocated && self.may_lack_directory;
+        // Earlier releases create a log only at its first append.
+        let is_unconfirmed = is_unlocated && holder.is_imported();
         if log.exists() && self.has_missed_run(holder) {
             self.substitutes.set_returned(key, true);
         }
@@ -146,7 +155,9 @@ impl Origins<'_> {
         let is_exchanged = partition.replicas.len() > 1
             && partition.counts_as_complete(self.local)
             && is_former_branch(log, partition);
-        if is_exchanged {
+        if is_exchanged
+            || (is_unlocated && is_missing || is_unconfirmed) && partition.replicas.len() > 1
+        {
             log.record_lost_files()?;
         }
         let cause = if is_missing && (!log.exists() || recovery.reinstated.is_some()) {
@@ -185,7 +196,7 @@ impl Origins<'_> {
         }
         Ok(match cause {
             Some(Cause::MissingDirectory) => LogOrigin::MissingDirectory,
-            _ if is_recreated => LogOrigin::Recreated,
+            _ if is_recreated || is_unconfirmed => LogOrigin::PossiblyUnused,
             _ => LogOrigin::Other,
         })
     }
@@ -229,7 +240,7 @@ impl Replicas {
         let (local, image) = (self.shared.id, self.shared.image.load());
         let history = image.directory_history(local);
         Origins {
-            is_replaced: matches!(history.age, DirectoryAge::Replaced(_)),
+            may_lack_directory: history.may_lack_directory,
             missed_epoch: (history.age == DirectoryAge::Returned).then_some(history.run),
             local,
             directories,
@@ -297,7 +308,8 @@ impl PartitionState {
     /// Returns whether a log that is being compared may lack flushed records, for which the
     /// election should wait.
     pub(crate) fn may_lack_flushed_records(&self) -> bool {
-        self.log.was_removed() || self.log.has_lost_files() && self.origin != LogOrigin::Recreated
+        self.log.was_removed()
+            || self.log.has_lost_files() && self.origin != LogOrigin::PossiblyUnused
     }
 }
 

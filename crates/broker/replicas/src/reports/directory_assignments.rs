@@ -5,12 +5,12 @@
 //!
 //! The same request is used to block a replica from leading. While it has any `LeadershipBlock`,
 //! the replica is reported in a directory that the broker does not have, so the controller treats
-//! it as offline.
+//! it as offline. Before `metadata.version` 3.7-IV2, such a report only removes it from the ISR.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use environment::CallError;
-use metadata::{INCOMPLETE_DIRECTORY, LOST_DIRECTORY, PartitionRegistration};
+use metadata::{INCOMPLETE_DIRECTORY, Image, LOST_DIRECTORY, PartitionRegistration};
 use protocol::ErrorCode;
 use protocol::messages::assign_replicas_to_dirs::request::{
     DirectoryData, PartitionData, TopicData,
@@ -122,6 +122,7 @@ impl Replicas {
     pub(crate) fn check_directory(
         &self,
         hosted: &HostedPartition,
+        image: &Image,
         registration: &PartitionRegistration,
     ) {
         let key = (hosted.topic_id, hosted.name.partition);
@@ -133,11 +134,33 @@ impl Replicas {
         if is_incomplete {
             state.block(key, LeadershipBlock::Incomplete);
         }
-        let real = state.blocked_directory(key).unwrap_or(real);
-        if registration.directory(self.shared.id) == Some(real) {
+        let blocked = state.blocked_directory(key);
+        let reported = blocked.unwrap_or(real);
+        let is_recorded = match image.level().has_directories() {
+            true => registration.directory(self.shared.id) == Some(reported),
+            false => blocked.is_none() || !registration.counts_as_complete(self.shared.id),
+        };
+        if is_recorded {
             state.queued.remove(&key);
-        } else if state.in_flight.get(&key) != Some(&real) {
-            state.queued.insert(key, real);
+        } else if state.in_flight.get(&key) != Some(&reported) {
+            state.queued.insert(key, reported);
+        }
+    }
+
+    /// Queues a report for a replica in an offline directory, unless the metadata names its
+    /// directory, whose failure the heartbeats report.
+    pub(crate) fn report_offline_replica(
+        &self,
+        key: PartitionKey,
+        registration: &PartitionRegistration,
+    ) {
+        if registration
+            .directory(self.shared.id)
+            .is_some_and(|it| it.is_reserved())
+        {
+            locked(&self.directory_assignments.state)
+                .queued
+                .insert(key, INCOMPLETE_DIRECTORY);
         }
     }
 
@@ -208,7 +231,7 @@ impl Replicas {
             queued.retain(|key, directory| match self.partitions.get(key.0, key.1) {
                 Some(_) => !offline.contains(directory) || moved.contains_key(key),
                 None => {
-                    moved.contains_key(key)
+                    (moved.contains_key(key) || *directory == INCOMPLETE_DIRECTORY)
                         && self.offline_directories.contains_replica(key.0, key.1)
                 }
             });
@@ -256,6 +279,14 @@ impl Replicas {
         let completed = match result {
             Ok(response) if response.error_code == ErrorCode::None.code() => {
                 completed_assignments(response)
+            }
+            // Kafka's controller rejects the request if the metadata has no directories.
+            Ok(response) if response.error_code == ErrorCode::UnsupportedVersion.code() => {
+                locked(&self.directory_assignments.state)
+                    .in_flight
+                    .keys()
+                    .copied()
+                    .collect()
             }
             _ => {
                 // The outcome is unknown, but resending an assignment is harmless.

@@ -2,8 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use metadata::records::PartitionChangeRecord;
-use metadata::{BrokerRegistration, Image, LeaderRecoveryState, PartitionRegistration, Record};
+use metadata::{BrokerRegistration, LeaderRecoveryState, PartitionRegistration, Record};
 use types::{BrokerEpoch, BrokerId, DirectoryId, PartitionIndex, TopicId};
 
 use super::heartbeat::registration_change;
@@ -113,8 +112,6 @@ fn withdraw_replica(change: &mut PartitionChange<'_>, broker: BrokerId) {
 /// Appends the records for a broker's newly failed log directories. The replicas in them leave the
 /// ISR and also the ELR, because a failed disk may come back without its latest writes. The
 /// directories are then removed from the registration.
-///
-/// A replica whose directory is unknown counts as one of them, until its broker reports otherwise.
 pub(super) fn append_directory_failure_records(
     cluster: Cluster<'_>,
     broker: &BrokerRegistration,
@@ -126,15 +123,9 @@ pub(super) fn append_directory_failure_records(
         .iter()
         .filter(|directory| offline.contains(directory))
         .collect();
-    let Some(&&first_failed) = failed.first() else {
+    if failed.is_empty() {
         return;
-    };
-    let is_unknown = |partition: &PartitionRegistration| {
-        matches!(
-            partition.directory(broker.id),
-            Some(metadata::LOST_DIRECTORY | metadata::UNASSIGNED_DIRECTORY)
-        )
-    };
+    }
     let is_lost = |partition: &PartitionRegistration| {
         let is_affected = partition.in_sync.contains(&broker.id)
             || partition.eligible_leaders.contains(&broker.id)
@@ -149,13 +140,10 @@ pub(super) fn append_directory_failure_records(
         for (&index, partition) in topic
             .partitions
             .iter()
-            .filter(|(_, partition)| is_lost(partition) || is_unknown(partition))
+            .filter(|(_, partition)| is_lost(partition))
         {
             let policy = *policy.get_or_insert_with(|| cluster.topic_policy(topic));
             let mut change = PartitionChange::new(cluster, policy, topic.id, index, partition);
-            if is_unknown(partition) {
-                change.directories.insert(broker.id, first_failed);
-            }
             change.mark_data_lost(broker.id);
             records.extend(change.build().map(Record::from));
         }
@@ -171,33 +159,5 @@ pub(super) fn append_directory_failure_records(
         records.push(registration_change(broker, |change| {
             change.log_dirs = online
         }));
-    }
-}
-
-/// Assigns the withdrawn replicas of a broker to a directory that it no longer has, if there is
-/// one. Their placeholder would hide that their logs may be gone.
-pub(super) fn append_missing_directory_records(
-    image: &Image,
-    broker: &BrokerRegistration,
-    remaining: &[DirectoryId],
-    records: &mut Vec<Record>,
-) {
-    let Some(&missing) = broker.log_dirs.iter().find(|it| !remaining.contains(it)) else {
-        return;
-    };
-    for topic in image.topics().iter() {
-        for (index, partition) in topic.partitions.iter() {
-            if partition.directory(broker.id) != Some(metadata::LOST_DIRECTORY) {
-                continue;
-            }
-            let replicas = partition.replicas.iter().zip(partition.directories.iter());
-            let directories = replicas.map(|(id, it)| if *id == broker.id { missing } else { *it });
-            records.push(Record::from(PartitionChangeRecord {
-                topic_id: topic.id,
-                partition_id: index.0,
-                directories: Some(directories.collect()),
-                ..PartitionChangeRecord::default()
-            }));
-        }
     }
 }

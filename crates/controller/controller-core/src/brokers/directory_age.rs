@@ -46,6 +46,10 @@ pub(super) fn registration_records(
             _ => DirectoryAge::Restored,
         };
         if request.stored_runs.is_some() && history.reporter != request.incarnation_id {
+            history.may_lack_directory = !is_rolled_back
+                && (history.may_lack_directory
+                    || predecessor.is_some_and(|it| may_lack_directory(request, it, history)));
+            history.directory_count = request.log_dirs.len();
             history.run = predecessor.map_or(history.run, |it| history.last_run(it));
             history.reporter = request.incarnation_id;
             history.directory = request
@@ -83,8 +87,14 @@ pub(super) fn heartbeat_record(
     };
     image.directory_history_record(broker.id, |history| {
         let is_catching_up = !matches!(history.age, DirectoryAge::Current | DirectoryAge::Restored);
-        if is_catching_up && image.is_active(broker.id) && is_in_sync() {
-            history.age = DirectoryAge::Current;
+        if (is_catching_up || history.may_lack_directory)
+            && image.is_active(broker.id)
+            && is_in_sync()
+        {
+            history.may_lack_directory = false;
+            if is_catching_up {
+                history.age = DirectoryAge::Current;
+            }
         }
         if heartbeat.has_stored_run {
             history.run = broker.epoch;
@@ -94,6 +104,25 @@ pub(super) fn heartbeat_record(
             }
         }
     })
+}
+
+/// Returns whether `request` may lack a directory of the broker's last run. Those of a broker that
+/// was imported from ZooKeeper are unknown.
+fn may_lack_directory(
+    request: &BrokerRegistrationRequest,
+    predecessor: &BrokerRegistration,
+    history: &DirectoryHistory,
+) -> bool {
+    let expected = match history.reporter == predecessor.incarnation_id {
+        true => history.directory_count,
+        false => predecessor.log_dirs.len(),
+    };
+    let epochs = request.stored_runs.iter().flat_map(|it| &it.epochs);
+    predecessor.epoch == BrokerEpoch::UNRECORDED
+        || epochs
+            .filter(|it| **it >= history.last_run(predecessor))
+            .count()
+            < expected
 }
 
 /// Returns the age of the directories of `request`, unless they are simply the predecessor's.

@@ -9,7 +9,6 @@ use metadata::{
 };
 use types::{BrokerEpoch, BrokerId, DirectoryId, IncarnationId, Offset, Timestamp};
 
-use super::directories::append_missing_directory_records;
 use super::directory_age;
 use crate::decision::Decision;
 use crate::partitions::leadership::{BrokerTransition, update_affected_partitions};
@@ -182,9 +181,6 @@ pub fn decide_register_broker(
             records.extend(image.restored_topic_records(request.id, stamp.declared_at, bound));
         }
     } else if is_new_incarnation {
-        if let Some(existing) = existing {
-            append_missing_directory_records(image, existing, &request.log_dirs, &mut records);
-        }
         let before = existing.map(|existing| existing.epoch);
         let epoch_mismatch = request
             .previous_broker_epoch

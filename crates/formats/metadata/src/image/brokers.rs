@@ -82,15 +82,16 @@ impl BrokerRegistration {
     }
 
     /// Returns whether a replica in `directory` is available. Placeholder IDs, which mean that the
-    /// directory is not known yet, count as online. [`LOST_DIRECTORY`] counts as offline.
+    /// directory is not known yet, count as online. [`LOST_DIRECTORY`] and
+    /// [`INCOMPLETE_DIRECTORY`] count as offline.
     #[must_use]
     pub fn has_online_directory(&self, directory: DirectoryId) -> bool {
-        if directory.is_reserved() {
-            return directory != LOST_DIRECTORY;
+        if matches!(directory, LOST_DIRECTORY | INCOMPLETE_DIRECTORY) {
+            return false;
         }
         // A running broker has an online directory, so an empty list means that it does not report
         // IDs.
-        self.log_dirs.is_empty() || self.log_dirs.contains(&directory)
+        directory.is_reserved() || self.log_dirs.is_empty() || self.log_dirs.contains(&directory)
     }
 
     #[must_use]

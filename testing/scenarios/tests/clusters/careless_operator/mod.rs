@@ -22,8 +22,8 @@ use scenarios::{
 use types::BrokerId;
 
 use crate::ledger::{
-    REPLICAS, Setup, leader, recover, set_aside, setups, start_ledger, stored, try_reassign,
-    try_write, write,
+    OLD_METADATA, REPLICAS, Setup, leader, recover, set_aside, setups, start_ledger, stored,
+    try_reassign, try_write, write,
 };
 
 const ROUNDS: usize = 4;
@@ -330,7 +330,9 @@ impl History {
 }
 
 fn run_histories(is_compacted: bool) {
-    for (seed, setup) in seeds(3).flat_map(|seed| setups().map(move |it| (seed, it))) {
+    for (seed, setup) in
+        seeds(3).flat_map(|seed| setups().chain([OLD_METADATA]).map(move |it| (seed, it)))
+    {
         let mut history = History::start(seed, setup, is_compacted);
         for _ in 0..ROUNDS {
             history.run_round();

@@ -9,7 +9,8 @@ use environment_sim::Crash;
 use scenarios::{Fixture, TOPIC, seeds};
 
 use crate::ledger::{
-    REPLICAS, Setup, leader, read_all, recover, set_aside_in, setups, start_ledger, try_write,
+    OLD_METADATA, REPLICAS, Setup, leader, read_all, recover, set_aside_in, setups, start_ledger,
+    try_write,
 };
 use crate::volumes::{copy_log, move_log, use_directories};
 
@@ -160,7 +161,9 @@ fn take_strays(fixture: &Fixture, member: usize) -> Vec<u8> {
 
 #[test]
 fn wrong_volumes_lose_no_record_silently() {
-    for (seed, setup) in seeds(2).flat_map(|seed| setups().map(move |it| (seed, it))) {
+    for (seed, setup) in
+        seeds(2).flat_map(|seed| setups().chain([OLD_METADATA]).map(move |it| (seed, it)))
+    {
         let mut history = History::start(seed, setup);
         (0..2).for_each(|_| history.run_round());
     }

@@ -13,8 +13,8 @@ use scenarios::{Fixture, TOPIC, TOPIC_RESOURCE, produce_request, seeds};
 
 use super::health::is_healthy;
 use crate::ledger::{
-    Setup, delete_records, has_unaccepted_rollback, leader, recover, set_aside, setups,
-    start_ledger, stored,
+    OLD_METADATA, Setup, delete_records, has_unaccepted_rollback, leader, recover, set_aside,
+    setups, start_ledger, stored,
 };
 use crate::restored_groups::{commit_offset, committed_offset};
 use crate::volumes::copy_log;
@@ -218,7 +218,9 @@ impl History {
 
 #[test]
 fn replaced_partition_directory_keeps_its_records() {
-    for (seed, setup) in seeds(2).flat_map(|seed| setups().map(move |it| (seed, it))) {
+    for (seed, setup) in
+        seeds(2).flat_map(|seed| setups().chain([OLD_METADATA]).map(move |it| (seed, it)))
+    {
         let mut history = History::start(seed, setup);
         for round in 0..7 {
             history.write_and_delete();

@@ -12,7 +12,8 @@ use environment_sim::Crash;
 use scenarios::{Fixture, Layout, TOPIC, produce_request, seeds};
 
 use crate::ledger::{
-    REPLICAS, Setup, delete_records, leader, read_from, recover, setups, start_ledger, write,
+    OLD_METADATA, REPLICAS, Setup, delete_records, leader, read_from, recover, setups,
+    start_ledger, write,
 };
 
 /// File contents by path.
@@ -245,11 +246,12 @@ fn run_history(seed: u64, mistake: fn(&mut Fixture, Files, Files)) {
     let combined = Setup {
         layout: Layout::Combined(5),
         has_elr: true,
+        has_directories: true,
     };
     let setup = setups()
-        .chain([combined])
-        .nth(seed as usize % 5)
-        .expect("five setups");
+        .chain([combined, OLD_METADATA])
+        .nth(seed as usize % 6)
+        .expect("six setups");
     let fixture = &mut start_ledger(seed, setup, PROPERTIES);
     let deleted_topic = Ledger::recreate_topic(fixture, 100).run_and_back_up(fixture);
     let mut ledger = Ledger::recreate_topic(fixture, 0);

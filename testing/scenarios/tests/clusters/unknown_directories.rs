@@ -1,0 +1,212 @@
+//! Lost files of replicas whose log directory the metadata does not name: after an import, after a
+//! withdrawal, and before `metadata.version` 3.7-IV2.
+
+use environment::Disk as _;
+use environment_sim::{DiskFault, DiskOperation};
+use metadata_store::{ZnodeTree, plan_export, plan_import};
+use scenarios::{Fixture, Layout, TOPIC, broker_id};
+
+use crate::ledger::{
+    OLD_METADATA, REPLICAS, Setup, assert_recovers_with, leader, read_all, recover, setups,
+    start_ledger, try_write, write,
+};
+use crate::volumes::{move_log, start_on, use_directories};
+
+const LAST_LEADER: usize = 3;
+
+/// Starts a cluster in which [`LAST_LEADER`] has its log in a second directory, `/b`.
+fn start(setup: Setup) -> Fixture {
+    let mut fixture = start_ledger(1, setup, "");
+    start_on(&mut fixture, LAST_LEADER, "/data,/b");
+    fixture.stop_node(LAST_LEADER);
+    move_log(&fixture, LAST_LEADER, "/data", "/b");
+    recover(&mut fixture);
+    fixture
+}
+
+fn stop_replicas(fixture: &mut Fixture) {
+    REPLICAS.into_iter().for_each(|it| fixture.stop_node(it));
+}
+
+/// Replaces the clean shutdown markers with those that Kafka writes.
+fn write_kafka_markers(fixture: &Fixture, member: usize, epoch: i64) {
+    let (disk, marker) = (
+        fixture.disk(member),
+        format!(r#"{{"version":0,"brokerEpoch":{epoch}}}"#),
+    );
+    for directory in ["/data", "/b"]
+        .into_iter()
+        .filter(|it| disk.exists(it.as_ref()))
+    {
+        disk.write_atomically(
+            format!("{directory}/.kafka_cleanshutdown").as_ref(),
+            marker.as_bytes(),
+        )
+        .expect("a working disk");
+        for name in [".highwater-history", "highwater-last-run"] {
+            disk.remove_file(format!("{directory}/{name}").as_ref())
+                .expect("it exists");
+        }
+    }
+}
+
+fn read_znodes(fixture: &mut Fixture) -> ZnodeTree {
+    fixture.cluster.simulation.with_zookeeper(|zookeeper, _| {
+        let paths = zookeeper.paths().into_iter();
+        paths
+            .filter_map(|path| zookeeper.get(&path).map(|it| (path, it)))
+            .collect()
+    })
+}
+
+/// Returns a stopped cluster that was exported to Kafka and imported again.
+fn imported() -> Fixture {
+    let mut fixture = start(
+        setups()
+            .find(|it| matches!(it.layout, Layout::Zookeeper(_)))
+            .expect("both stores"),
+    );
+    stop_replicas(&mut fixture);
+    fixture.stop_node(0);
+    fixture.run_for_secs(30);
+    let export = plan_export(&read_znodes(&mut fixture)).expect("a stopped cluster");
+    export
+        .writes
+        .concat()
+        .into_iter()
+        .for_each(|it| fixture.write_znode(it));
+    let import = plan_import(&read_znodes(&mut fixture)).expect("a stopped cluster");
+    import
+        .writes
+        .concat()
+        .into_iter()
+        .for_each(|it| fixture.write_znode(it));
+    (0..4).for_each(|member| write_kafka_markers(&fixture, member, -1));
+    fixture.start_node(0);
+    fixture
+}
+
+fn assert_waits_for_other_replicas(fixture: &mut Fixture, directories: &str) {
+    use_directories(fixture, LAST_LEADER, directories);
+    fixture.start_node(LAST_LEADER);
+    fixture.run_for_secs(30);
+    assert_eq!(leader(fixture), None);
+    recover(fixture);
+    assert_eq!(read_all(fixture, leader(fixture).expect("a leader")), [0]);
+}
+
+#[test]
+fn imported_leader_without_a_directory_waits() {
+    assert_waits_for_other_replicas(&mut imported(), "/data");
+}
+
+#[test]
+fn imported_leader_with_all_directories_leads_alone() {
+    let fixture = &mut imported();
+    fixture.start_node(LAST_LEADER);
+    write(fixture, 1);
+}
+
+#[test]
+fn imported_replica_in_offline_directory_does_not_lead() {
+    let fixture = &mut imported();
+    fixture.fail_disk(LAST_LEADER, DiskOperation::Open, "/b/meta.properties", 1);
+    fixture.start_node(LAST_LEADER);
+    fixture.run_for_secs(20);
+    assert!(!fixture.partition(TOPIC, 0).has_leader());
+}
+
+#[test]
+fn leader_without_a_directory_waits_with_old_metadata() {
+    let fixture = &mut start(OLD_METADATA);
+    stop_replicas(fixture);
+    assert_waits_for_other_replicas(fixture, "/data");
+}
+
+#[test]
+fn leader_without_its_log_waits_with_old_metadata() {
+    let fixture = &mut start(OLD_METADATA);
+    stop_replicas(fixture);
+    fixture
+        .disk(LAST_LEADER)
+        .remove_dir_all(format!("/b/{TOPIC}-0").as_ref())
+        .unwrap();
+    assert_waits_for_other_replicas(fixture, "/data,/b");
+}
+
+#[test]
+fn absent_logs_are_compared_after_upgrade_with_old_metadata() {
+    let fixture = &mut start(OLD_METADATA);
+    stop_replicas(fixture);
+    let disk = fixture.disk(LAST_LEADER);
+    disk.remove_dir_all(format!("/b/{TOPIC}-0").as_ref())
+        .unwrap();
+    for name in [
+        "recovery-point-offset-checkpoint",
+        "replication-offset-checkpoint",
+    ] {
+        disk.write_atomically(format!("/b/{name}").as_ref(), b"0\n0\n")
+            .unwrap();
+    }
+    let epoch = fixture
+        .image()
+        .broker(broker_id(LAST_LEADER))
+        .unwrap()
+        .epoch;
+    write_kafka_markers(fixture, LAST_LEADER, epoch.0);
+    assert_waits_for_other_replicas(fixture, "/data,/b");
+}
+
+#[test]
+fn follower_in_failed_directory_leaves_isr_with_old_metadata() {
+    let fixture = &mut start(OLD_METADATA);
+    fixture.fail_disk(LAST_LEADER, DiskOperation::Write, "/b/", 1);
+    let before = fixture.now();
+    write(fixture, 1);
+    assert!(fixture.now() < before + std::time::Duration::from_secs(3));
+}
+
+/// Returns a cluster whose only complete replica has withdrawn from a full disk.
+fn withdrawn() -> Fixture {
+    let mut fixture = start(setups().next().expect("a setup"));
+    [1, 2].into_iter().for_each(|it| fixture.stop_node(it));
+    fixture.start_node(2);
+    fixture.wait_until("a successor", |it| {
+        it.partition(TOPIC, 0).in_sync.len() == 2
+    });
+    fixture.disk(LAST_LEADER).inject(DiskFault {
+        operation: DiskOperation::Write,
+        path_contains: format!("/b/{TOPIC}-0"),
+        error: std::io::ErrorKind::QuotaExceeded,
+        times: 1,
+    });
+    assert!(!try_write(&mut fixture, 1));
+    fixture.wait_until("a withdrawn ISR member", |it| {
+        let partition = it.partition(TOPIC, 0);
+        partition.directory(broker_id(LAST_LEADER)) == Some(metadata::LOST_DIRECTORY)
+            && partition.in_sync.len() == 2
+    });
+    fixture.stop_node(2);
+    fixture.stop_node(LAST_LEADER);
+    assert!(
+        fixture
+            .partition(TOPIC, 0)
+            .counts_as_complete(broker_id(LAST_LEADER))
+    );
+    fixture
+}
+
+#[test]
+fn withdrawn_replica_without_its_directory_waits() {
+    let fixture = &mut withdrawn();
+    assert_waits_for_other_replicas(fixture, "/data");
+    assert_recovers_with(fixture, &[0]);
+}
+
+#[test]
+fn withdrawn_replica_leads_without_an_unrelated_directory() {
+    let fixture = &mut withdrawn();
+    use_directories(fixture, LAST_LEADER, "/b");
+    fixture.start_node(LAST_LEADER);
+    write(fixture, 1);
+}
