@@ -397,4 +397,32 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "undone_across_gaps",
         },
     ),
+    (
+        &[Mutant {
+            name: "lost state: a missing directory goes unnoticed if the metadata does not name it",
+            edits: &[edit(
+                "broker/replicas/src/partitions/origin.rs",
+                "may_lack_directory: history.may_lack_directory,",
+                "may_lack_directory: false,",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "withdrawn_replica_without_its_directory",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "lost state: an offline replica with a placeholder is not reported",
+            edits: &[edit(
+                "broker/replicas/src/reports/directory_assignments.rs",
+                " || *directory == INCOMPLETE_DIRECTORY",
+                "",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "new_replica_that_finds_a_disk_failure",
+        },
+    ),
 ];

@@ -4,7 +4,7 @@
 use environment::Disk as _;
 use environment_sim::{DiskFault, DiskOperation};
 use metadata_store::{ZnodeTree, plan_export, plan_import};
-use scenarios::{Fixture, Layout, TOPIC, broker_id};
+use scenarios::{Fixture, Layout, TOPIC, UPGRADE, broker_id, update_feature_request};
 
 use crate::ledger::{
     OLD_METADATA, REPLICAS, Setup, assert_recovers_with, leader, read_all, recover, setups,
@@ -166,6 +166,32 @@ fn follower_in_failed_directory_leaves_isr_with_old_metadata() {
     assert!(fixture.now() < before + std::time::Duration::from_secs(3));
 }
 
+#[test]
+fn directories_are_reported_after_upgrade_of_metadata_version() {
+    let fixture = &mut start(OLD_METADATA);
+    let epoch = fixture.partition(TOPIC, 0).leader_epoch;
+    assert_eq!(
+        fixture
+            .send(1, &update_feature_request("metadata.version", 21, UPGRADE))
+            .error_code,
+        0
+    );
+    fixture.run_for_secs(10);
+    let (image, partition, id) = (
+        fixture.image(),
+        fixture.partition(TOPIC, 0),
+        broker_id(LAST_LEADER),
+    );
+    assert_eq!(
+        partition.directory(id),
+        image.broker(id).unwrap().log_dirs.get(1).copied()
+    );
+    assert_eq!(
+        (partition.leader_epoch, partition.in_sync.len()),
+        (epoch, 3)
+    );
+}
+
 /// Returns a cluster whose only complete replica has withdrawn from a full disk.
 fn withdrawn() -> Fixture {
     let mut fixture = start(setups().next().expect("a setup"));
@@ -201,6 +227,18 @@ fn withdrawn_replica_without_its_directory_waits() {
     let fixture = &mut withdrawn();
     assert_waits_for_other_replicas(fixture, "/data");
     assert_recovers_with(fixture, &[0]);
+}
+
+#[test]
+fn new_replica_that_finds_a_disk_failure_does_not_lead() {
+    let fixture = &mut start(setups().next().unwrap());
+    fixture.fail_disk(LAST_LEADER, DiskOperation::Open, "/b/new", 1);
+    fixture.create_assigned_topic("new", &[&[4, 3][..]; 4], &[]);
+    fixture.run_for_secs(5);
+    let hosted = fixture.broker(LAST_LEADER).replica_views().len();
+    let led = (0..4).filter(|it| fixture.partition("new", *it).leader == broker_id(LAST_LEADER));
+    assert!(hosted < 4);
+    assert_eq!(led.count(), hosted);
 }
 
 #[test]

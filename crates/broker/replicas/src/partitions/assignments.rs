@@ -21,7 +21,8 @@ use crate::runtime::shared::ImageView;
 enum Removal {
     TopicDeleted,
     Reassigned,
-    AbsentFromSnapshot,
+    /// The metadata lacks the replica, but does not prove that its records were meant to go.
+    Unconfirmed,
 }
 
 impl Replicas {
@@ -33,7 +34,7 @@ impl Replicas {
             self.host_deferred_replicas(cx, image, &removal.last_state);
             let cause = match removal.cause {
                 RemovalCause::ByRecord => Removal::TopicDeleted,
-                RemovalCause::AbsentFromSnapshot => Removal::AbsentFromSnapshot,
+                RemovalCause::AbsentFromSnapshot => Removal::Unconfirmed,
             };
             for (&index, _) in removal.last_state.partitions.iter() {
                 self.stop_hosting(cx, *id, index, cause);
@@ -49,11 +50,12 @@ impl Replicas {
                 self.apply_partition(cx, image, *id, *index, partition);
             }
             for &index in change.absent_partitions.keys() {
-                self.stop_hosting(cx, *id, index, Removal::AbsentFromSnapshot);
+                self.stop_hosting(cx, *id, index, Removal::Unconfirmed);
             }
         }
         if !delta.brokers.is_empty() {
             self.expand_isrs(cx);
+            self.check_directories_after_upgrade(image, delta);
         }
         self.send_fetches(cx, delta);
         self.remove_departure_markers(cx, image);
@@ -98,7 +100,7 @@ impl Replicas {
                     }
                     // The topic may have got records in a history without this deletion.
                     directory.handle().note_deleted_topic(topic.id);
-                    Removal::AbsentFromSnapshot
+                    Removal::Unconfirmed
                 });
             let replica = NewReplica {
                 topic_id: topic.id,
@@ -205,7 +207,7 @@ impl Replicas {
     }
 
     /// Stops hosting a partition. The log is deleted only if a metadata record removed the replica.
-    /// If the replica is merely absent from a snapshot, the log moves to a `-stray` directory.
+    /// Otherwise the log moves to a `-stray` directory.
     fn stop_hosting(
         &self,
         cx: &mut Context<'_>,
@@ -224,7 +226,7 @@ impl Replicas {
         self.fetcher.remove_partition((topic, index));
         self.directory_assignments.remove_replica((topic, index));
         self.abandon_move(cx, (topic, index));
-        if removal == Removal::AbsentFromSnapshot {
+        if removal == Removal::Unconfirmed {
             tracing::warn!(
                 partition = %hosted.name,
                 "the cluster's metadata does not contain this replica: moving its log to a -stray \
@@ -244,7 +246,7 @@ impl Replicas {
                 let log = (hosted.directory(), log);
                 self.remove_log(cx.now, log, high_watermark, disposal)
             }
-            Removal::AbsentFromSnapshot => log.mark_stray(cx.now.wall),
+            Removal::Unconfirmed => log.mark_stray(cx.now.wall),
         });
         if let Err(error) = failed {
             tracing::error!(partition = %hosted.name, %error,

@@ -10,7 +10,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use environment::CallError;
-use metadata::{INCOMPLETE_DIRECTORY, Image, LOST_DIRECTORY, PartitionRegistration};
+use metadata::{Delta, INCOMPLETE_DIRECTORY, Image, LOST_DIRECTORY, PartitionRegistration};
 use protocol::ErrorCode;
 use protocol::messages::assign_replicas_to_dirs::request::{
     DirectoryData, PartitionData, TopicData,
@@ -134,16 +134,33 @@ impl Replicas {
         if is_incomplete {
             state.block(key, LeadershipBlock::Incomplete);
         }
-        let blocked = state.blocked_directory(key);
-        let reported = blocked.unwrap_or(real);
-        let is_recorded = match image.level().has_directories() {
-            true => registration.directory(self.shared.id) == Some(reported),
-            false => blocked.is_none() || !registration.counts_as_complete(self.shared.id),
+        let (id, reported) = (self.shared.id, state.blocked_directory(key).unwrap_or(real));
+        let is_recorded = match reported {
+            _ if image.level().has_directories() => registration.directory(id) == Some(reported),
+            INCOMPLETE_DIRECTORY => !registration.counts_as_complete(id),
+            // The leader would keep adding it back to the ISR.
+            LOST_DIRECTORY => registration.leader != id,
+            _ => true,
         };
         if is_recorded {
             state.queued.remove(&key);
         } else if state.in_flight.get(&key) != Some(&reported) {
             state.queued.insert(key, reported);
+        }
+    }
+
+    /// Reports all replicas when the broker's registration first has log directories.
+    pub(crate) fn check_directories_after_upgrade(&self, image: &Image, delta: &Delta) {
+        let before = delta
+            .brokers
+            .get(&self.shared.id)
+            .and_then(|it| it.before.as_ref());
+        if before.is_some_and(|it| it.log_dirs.is_empty()) && image.level().has_directories() {
+            for hosted in self.partitions.all() {
+                if let Some(partition) = image.partition(hosted.topic_id, hosted.name.partition) {
+                    self.check_directory(&hosted, image, partition);
+                }
+            }
         }
     }
 

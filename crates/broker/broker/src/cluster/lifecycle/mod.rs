@@ -78,6 +78,8 @@ struct State {
     /// Whether the pending registration has been saved in the log directories.
     registration_saved: bool,
     is_registering: bool,
+    /// Whether the registration was repeated after an upgrade of `metadata.version`.
+    has_renewed_registration: bool,
     next_registration_at: Instant,
     /// Deadline for the first registration; the process exits if it is missed. `NEVER` once the
     /// broker has registered.
@@ -116,6 +118,7 @@ impl Lifecycle {
             initialized: false,
             registration_saved: false,
             is_registering: false,
+            has_renewed_registration: false,
             next_registration_at: Instant(0),
             registration_deadline: Instant::NEVER,
             join_failures: JoinFailures::default(),
@@ -344,6 +347,9 @@ impl Lifecycle {
         }
         match error {
             Some(ErrorCode::None) if shut_down => return self.finish_shutdown(listener, cx),
+            Some(ErrorCode::None) if self.take_renewal() => {
+                return self.retry_registration(cx, Duration::ZERO);
+            }
             Some(ErrorCode::None) => {}
             Some(ErrorCode::StaleBrokerEpoch | ErrorCode::BrokerIdNotRegistered) => {
                 locked(&self.state).applied_own_registration = false;

@@ -244,6 +244,19 @@ impl Lifecycle {
         }
     }
 
+    /// Returns true once if the metadata can now store the log directories, which the registration
+    /// lacks.
+    pub(super) fn take_renewal(&self) -> bool {
+        let (image, mut state) = (self.shared.image.load(), locked(&self.state));
+        state.was_unfenced
+            && !state.stopping
+            && image.level().has_directories()
+            && image
+                .broker(self.shared.id)
+                .is_some_and(|it| it.log_dirs.is_empty())
+            && !std::mem::replace(&mut state.has_renewed_registration, true)
+    }
+
     pub(super) fn retry_registration(&self, cx: &mut Context<'_>, delay: Duration) {
         let at = cx.now.instant + delay;
         {
