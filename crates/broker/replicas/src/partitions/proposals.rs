@@ -35,14 +35,17 @@ struct State {
 }
 
 impl State {
-    /// Keeps the later of two proposals for a replica, which waits only for that one. Threads queue
-    /// them after releasing the partition lock, and therefore in any order.
+    /// Keeps the later of two proposals for a partition, which waits only for that one. Threads
+    /// queue them after releasing the partition lock, and therefore in any order.
     fn enqueue(&mut self, partition: Arc<HostedPartition>, proposal: IsrProposal) {
         let key = (partition.topic_id, partition.name.partition);
-        let epochs = |it: &IsrProposal| (it.leader_epoch, it.partition_epoch);
-        let is_outdated = self.queued.get(&key).is_some_and(|(replica, queued)| {
-            Arc::ptr_eq(replica, &partition) && epochs(queued) > epochs(&proposal)
-        });
+        let order = |replica: &HostedPartition, it: &IsrProposal| {
+            (replica.serial, it.leader_epoch, it.partition_epoch)
+        };
+        let is_outdated = self
+            .queued
+            .get(&key)
+            .is_some_and(|(replica, queued)| order(replica, queued) > order(&partition, &proposal));
         if !is_outdated {
             self.queued.insert(key, (partition, proposal));
         }
@@ -150,11 +153,7 @@ impl Replicas {
                 .unwrap_or(ProposalOutcome::Unknown);
             if outcome == ProposalOutcome::Unknown {
                 needs_retry = true;
-                let mut state = locked(&self.proposals.state);
-                // The retry goes first, because the replica may have been replaced since.
-                if let Some((partition, queued)) = state.queued.insert(key, (partition, proposal)) {
-                    state.enqueue(partition, queued);
-                }
+                locked(&self.proposals.state).enqueue(partition, proposal);
                 continue;
             }
             if outcome == ProposalOutcome::Rejected {
