@@ -270,7 +270,26 @@ fn deletion_within_only_segment_is_undone_on_all_replicas() {
     }
 }
 
-fn partition_files(fixture: &Fixture, member: usize) -> Vec<String> {
+#[test]
+fn replica_that_missed_an_undo_warns_and_its_remedy_works() {
+    let fixture = &mut start_ledger(1, setups().next().unwrap(), "");
+    write(fixture, 1);
+    delete_records(fixture, 1);
+    REPLICAS.into_iter().for_each(|it| fixture.stop_node(it));
+    [2, 3].into_iter().for_each(|it| undo_deletion(fixture, it));
+    recover(fixture);
+    assert!(simulator::branches::take_counts().contains_key("a follower starts after its leader"));
+    fixture.stop_node(1);
+    fixture
+        .disk(1)
+        .remove_dir_all(format!("/data/{TOPIC}-0").as_ref())
+        .unwrap();
+    recover(fixture);
+    [2, 3].into_iter().for_each(|it| fixture.stop_node(it));
+    assert_eq!(read_from(fixture, 1, 0), [0, 1]);
+}
+
+fn file_paths(fixture: &Fixture, member: usize) -> Vec<String> {
     fixture
         .disk(member)
         .files_below(format!("/data/{TOPIC}-0").as_ref())
@@ -278,7 +297,7 @@ fn partition_files(fixture: &Fixture, member: usize) -> Vec<String> {
 
 /// Follows the manual.
 fn undo_deletion(fixture: &Fixture, member: usize) {
-    let (disk, files) = (fixture.disk(member), partition_files(fixture, member));
+    let (disk, files) = (fixture.disk(member), file_paths(fixture, member));
     let has_deleted_segments = files.iter().any(|it| it.ends_with(".log.deleted"));
     for file in files {
         if let Some(name) = file
@@ -299,7 +318,7 @@ fn undo_deletion(fixture: &Fixture, member: usize) {
 fn expire_all_records(fixture: &mut Fixture) {
     fixture.alter_config((TOPIC_RESOURCE, TOPIC), "retention.ms", "1");
     fixture.wait_until("the deletion", |it| {
-        partition_files(it, leader(it).expect("a leader"))
+        file_paths(it, leader(it).expect("a leader"))
             .iter()
             .any(|it| it.ends_with(".log.deleted"))
     });
@@ -316,7 +335,7 @@ fn followers_delete_their_expired_active_segment() {
     fixture.run_for_secs(70);
     for member in REPLICAS {
         assert!(
-            !partition_files(fixture, member)
+            !file_paths(fixture, member)
                 .iter()
                 .any(|it| it.contains("00.log")),
             "{member}"

@@ -144,7 +144,8 @@ impl PartitionState {
         {
             self.log.note_lost_files()?;
         } else if self.checked_leader.is_none() {
-            tracing::warn!(partition = %self.log.partition(), from = %leader_start, below = %start,
+            tracing::warn!(name: "a follower starts after its leader",
+                partition = %self.log.partition(), from = %leader_start, below = %start,
                 "this replica has deleted records that its leader has, and deletes them everywhere \
                  once it leads. If you have undone their deletion, stop this broker and move its \
                  directory of the partition away");

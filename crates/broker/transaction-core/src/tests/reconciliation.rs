@@ -255,3 +255,28 @@ fn last_commit_is_known_after_producer_is_fenced() {
     let outcomes = [0, 1].map(|it| simulation.transaction().outcome(producer(1000, it)));
     assert_eq!(outcomes, [Some(true), Some(false)]);
 }
+
+#[test]
+fn recovered_commit_repeats_only_the_markers_that_end_their_producers_batches() {
+    let (mut simulation, _) = begin(TransactionVersion::EPOCH_BUMP);
+    elect_uncleanly(&mut simulation, 2);
+    let committed = |index, epoch, has_open_transaction| ProducerReport {
+        has_open_transaction,
+        committed_epochs: EpochSet::from_bounds(&[0, 0]),
+        ..open(index, epoch)
+    };
+    look_up(
+        &mut simulation,
+        &[
+            open(0, 0),
+            committed(1, 1, false),
+            committed(2, 1, true),
+            committed(3, 2, false),
+        ],
+        Complete,
+    );
+    assert_eq!(
+        simulation.markers[0].partitions,
+        [partition("t", 0), partition("t", 1)]
+    );
+}

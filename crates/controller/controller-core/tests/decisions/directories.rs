@@ -4,6 +4,12 @@ use types::{PartitionIndex, Uuid};
 
 use crate::cluster::{Simulation, all_caught_up, id};
 
+fn fail_directory(simulation: &mut Simulation, broker: i32, directory: Uuid) {
+    let mut heartbeat = simulation.heartbeat_request(broker);
+    heartbeat.offline_log_dirs = vec![directory];
+    simulation.heartbeat(&heartbeat, all_caught_up());
+}
+
 #[test]
 fn directory_failure_affects_only_its_replicas() {
     let mut simulation = Simulation::with_brokers(1);
@@ -34,9 +40,7 @@ fn directory_failure_affects_only_its_replicas() {
             .all(Result::is_ok)
     );
     assert_eq!(simulation.partition("b").directory(id(2)), Some(bad));
-    let mut heartbeat = simulation.heartbeat_request(2);
-    heartbeat.offline_log_dirs = vec![bad];
-    simulation.heartbeat(&heartbeat, all_caught_up());
+    fail_directory(&mut simulation, 2, bad);
     assert_eq!(
         simulation.partition_state("a"),
         "leader 2 in sync [2,1] eligible []"
@@ -51,7 +55,7 @@ fn directory_failure_affects_only_its_replicas() {
     );
     // Reporting the same failure again writes no records.
     let before = simulation.next_offset;
-    simulation.heartbeat(&heartbeat, all_caught_up());
+    fail_directory(&mut simulation, 2, bad);
     assert_eq!(simulation.next_offset, before);
 }
 
@@ -120,9 +124,7 @@ fn leader_in_failed_directory_does_not_join_elr() {
         simulation.partition_state("t"),
         "leader 2 in sync [2] eligible [1]"
     );
-    let mut heartbeat = simulation.heartbeat_request(2);
-    heartbeat.offline_log_dirs = vec![bad];
-    simulation.heartbeat(&heartbeat, all_caught_up());
+    fail_directory(&mut simulation, 2, bad);
     assert_eq!(
         simulation.partition_state("t"),
         "leader -1 in sync [] eligible [1]"
@@ -145,9 +147,7 @@ fn directory_failure_removes_replica_from_elr() {
         "leader 1 in sync [1] eligible [2]"
     );
     assert_eq!(simulation.epoch(2), epoch);
-    let mut heartbeat = simulation.heartbeat_request(2);
-    heartbeat.offline_log_dirs = vec![bad];
-    simulation.heartbeat(&heartbeat, all_caught_up());
+    fail_directory(&mut simulation, 2, bad);
     assert_eq!(
         simulation.partition_state("t"),
         "leader 1 in sync [1] eligible []"
@@ -180,9 +180,7 @@ fn replica_recreated_in_another_directory_leaves_elr() {
 fn replica_in_failed_directory_cannot_join_isr() {
     let mut simulation = Simulation::with_brokers(1);
     let (_, bad) = with_two_directories(&mut simulation, 2, &[1, 2], 2);
-    let mut heartbeat = simulation.heartbeat_request(2);
-    heartbeat.offline_log_dirs = vec![bad];
-    simulation.heartbeat(&heartbeat, all_caught_up());
+    fail_directory(&mut simulation, 2, bad);
     let error = simulation
         .propose("t", simulation.proposal("t", &[1, 2]))
         .unwrap_err();

@@ -1,13 +1,17 @@
 //! What an operator does to stopped nodes. None of it erases the last copy of a record.
 
 use std::fs;
+use std::path::Path;
 use std::time::Duration;
 
 use super::faults::monitor_nodes;
 use super::topics::{INTERNAL_TOPICS, QUEUE, TRACKED_TOPICS};
 use super::{Context, NODES, TIMEOUT};
 use crate::Failure;
-use crate::harness::cluster::{Cluster, until};
+use crate::harness::cluster::{Cluster, NewTopic, until};
+
+/// The topic in which a deletion is undone.
+const UNDONE: &str = "undone";
 
 /// Waits until each partition has two in-sync replicas. It then always has two complete ones.
 pub(super) fn wait_for_redundancy(cluster: &Cluster) -> Result<(), Failure> {
@@ -40,12 +44,14 @@ pub(super) fn remove_replicas(context: &Context, node: i32) -> Result<(), Failur
 }
 
 /// Lets the clients write for a few seconds, kills all nodes, and follows the manual as if their
-/// directories were restored backups.
+/// directories were restored backups. Also undoes a deletion of records.
 pub(super) fn restore_cluster(cluster: &mut Cluster, context: &Context) -> Result<(), Failure> {
+    delete_first_record(cluster)?;
     monitor_nodes(cluster, context, Duration::from_secs(3))?;
     for id in NODES {
         let node = cluster.node(id)?;
         node.kill();
+        undo_deletion(context, id)?;
         let file = node.properties_path().display().to_string();
         let command = ["cluster", "declare-restore", &file];
         cluster.run_command(&command)?.require_success()?;
@@ -57,6 +63,43 @@ pub(super) fn restore_cluster(cluster: &mut Cluster, context: &Context) -> Resul
             cluster.run_command(&arguments)?.require_success()?;
             Ok(Some(()))
         })?;
+    }
+    until(TIMEOUT, "the deleted record is back", || {
+        let read =
+            cluster.run_command(&["consume", UNDONE, "--from-beginning", "--exit-at-end"])?;
+        Ok(read.text().lines().eq(["deleted", "kept"]).then_some(()))
+    })?;
+    cluster.admin().delete_topic(UNDONE)
+}
+
+fn delete_first_record(cluster: &Cluster) -> Result<(), Failure> {
+    cluster
+        .admin()
+        .create_topic(&NewTopic::with_assignment(UNDONE, &[&NODES]))?;
+    cluster
+        .command(&["produce", UNDONE])?
+        .stdin("deleted\nkept\n")
+        .output()?
+        .require_success()?;
+    cluster
+        .run_command(&["topic", "delete-records", UNDONE, "--before", "1", "--yes"])?
+        .require_success()
+        .map(drop)
+}
+
+fn undo_deletion(context: &Context, node: i32) -> Result<(), Failure> {
+    let index = usize::try_from(node).map_err(|error| error.to_string())?;
+    let logs = context.deployment.log_directories[index]
+        .iter()
+        .map(|it| Path::new(it).join(format!("{UNDONE}-0")));
+    for log in logs {
+        for name in ["00000000000000000001.start", "leader-epoch-checkpoint"] {
+            let path = log.join(name);
+            if path.exists() {
+                fs::remove_file(&path)
+                    .map_err(|error| format!("cannot remove {}: {error}", path.display()))?;
+            }
+        }
     }
     Ok(())
 }
