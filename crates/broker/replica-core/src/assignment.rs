@@ -18,7 +18,8 @@ pub enum Impairment {
     Withdrawn,
     /// It is copying the log again. The controller does not admit it to the ISR.
     Incomplete,
-    /// Its log directory is offline in this broker epoch. It is not admitted either.
+    /// Its log directory is offline in this broker epoch. The controller does not admit it to the
+    /// ISR.
     Offline(BrokerEpoch),
 }
 

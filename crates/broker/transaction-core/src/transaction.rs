@@ -25,7 +25,8 @@ pub struct Transaction {
     pub next_producer_id: ProducerId,
     /// The branch of the coordinator's partition in which the producer ID was assigned.
     pub branch_epoch: LeaderEpoch,
-    /// The latest branch in which this state is known to be current.
+    /// The latest branch in which this state is known to be current. Kafka and earlier releases
+    /// store none, which reads as 0. In a later branch, `NONE` therefore stands for the first one.
     pub reconciled_epoch: LeaderEpoch,
     pub recovered_commits: Option<Arc<RecoveredCommits>>,
     pub timeout_ms: i32,

@@ -32,7 +32,7 @@ impl CommittedOffset {
 #[derive(Default, Debug)]
 pub(crate) struct DeletedOffsets {
     is_loaded: bool,
-    /// Until then, the last offsets of topics that were deleted or have lost their name.
+    /// The last offsets of topics that were deleted or replaced, collected while the log is loaded.
     copies: BTreeMap<OffsetKey, Vec<CommittedOffset>>,
     /// The offsets that are back in memory only, with the sequence numbers of their entries.
     unwritten: Vec<(GroupRecord, u64)>,
@@ -68,6 +68,9 @@ impl Offsets {
             .filter(|it| value.is_some_and(|new| it.is_of_other_topic(new.topic_id)));
         let marked = value.filter(|it| it.is_of_deleted_topic());
         let added = Vec::from_iter(displaced.into_iter().chain(marked).cloned());
+        if added.is_empty() && self.deleted.copies.is_empty() {
+            return;
+        }
         let key = (group.clone(), topic.clone(), partition);
         let mut copies = self.deleted.copies.remove(&key).unwrap_or_default();
         // A second tombstone has deleted an offset that was back in memory only.

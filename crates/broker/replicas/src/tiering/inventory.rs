@@ -104,6 +104,14 @@ impl TieredReplica<'_> {
             it.missing_object = missing;
             it.lost_source_at = is_source_lost.then_some(lineage.local_start);
         });
+        if is_source_lost
+            && let Err(problem) = self
+                .confirm_copies(lineage, lineage.local_start.next())
+                .await
+        {
+            tracing::debug!(partition = %self.hosted.name,
+                "the first local segment has no intact copy either: {}", problem.message);
+        }
         let has_gap = RemoteSummary::new(&log, lineage).first_missing.is_some();
         if has_gap {
             // A new leader of the catalogue may not have returned all entries yet.

@@ -146,14 +146,7 @@ async fn maintain_once(task: &Task, hosted: &Arc<HostedPartition>) -> Result<boo
     }
     let view = replica.apply_retention(view).await?;
     replica.summarize(&view.lineage)?;
-    if replica.has_lost_source(&view.lineage)
-        && let Err(problem) = replica
-            .confirm_copies(&view.lineage, view.lineage.local_start.next())
-            .await
-    {
-        tracing::debug!(partition = %hosted.name,
-            "the first local segment has no intact copy either: {}", problem.message);
-    }
+
     let writer = replica.writer(view.term, view.lineage.log_start);
     match replica.next_step(&view).await? {
         Step::Delete(ids) => writer.update(&ids, SegmentState::DeleteStarted).await?,

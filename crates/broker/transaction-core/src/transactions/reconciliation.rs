@@ -81,9 +81,9 @@ pub struct ProducerReports {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Coverage {
     Complete,
-    /// Some have not, but may do so soon.
+    /// A leader has not responded yet, or a partition has no leader.
     Pending,
-    /// The others have denied access, so waiting does not help.
+    /// All missing reports were denied for lack of access, so waiting does not help.
     Denied,
 }
 
@@ -329,7 +329,8 @@ fn with_recovered_commits(stored: &Transaction, reports: &[ProducerReport]) -> T
     next
 }
 
-/// Changes those of the current producer. If there are any, they replace an earlier producer's.
+/// Changes the recovered commits of the current producer. If it has any, they replace those of an
+/// earlier producer.
 fn update_recovered_epochs(transaction: &mut Transaction, update: impl FnOnce(&mut EpochSet)) {
     let id = transaction.producer.id;
     let mut epochs = transaction

@@ -28,11 +28,11 @@ pub(super) const COMMITTED: i8 = 1;
 /// Sets the outcomes of those `queries` that one coordinator partition knows.
 pub(crate) fn find_all(transactions: &Transactions, queries: &[InDoubtQuery], outcomes: &mut [i8]) {
     let by_producer = LazyCell::new(|| {
-        BTreeMap::from_iter(
-            transactions
-                .iter()
-                .flat_map(|(_, it)| it.producer_ids().map(move |id| (id, it))),
-        )
+        let wanted = BTreeSet::from_iter(queries.iter().map(|it| ProducerId(it.producer_id)));
+        let all = transactions
+            .iter()
+            .flat_map(|(_, it)| it.producer_ids().map(move |id| (id, it)));
+        BTreeMap::from_iter(all.filter(|(id, _)| wanted.contains(id)))
     });
     for (query, outcome) in queries.iter().zip(outcomes) {
         let producer = Producer {
