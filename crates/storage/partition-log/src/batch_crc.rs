@@ -9,20 +9,36 @@ use crate::error::LogError;
 use crate::log::PartitionLog;
 
 impl PartitionLog {
-    /// Fails with [`LogError::Corrupt`] if the batch that a read from `offset` starts with has a
-    /// wrong checksum.
-    pub fn verify_batch_at(&mut self, offset: Offset) -> Result<(), LogError> {
-        self.for_each_header(
-            offset,
-            self.log_end,
-            |load_batch, header| match load_batch()?.verify_crc() {
-                Ok(()) => Ok(ControlFlow::Break(())),
-                Err(error) => Err(LogError::Corrupt {
-                    offsets: header.base_offset..header.next_offset(),
-                    reason: error.to_string(),
-                }),
-            },
-        )
+    /// Verifies a read of `bytes` from `offset`: the checksum of its first batch, and the offsets
+    /// and leader epochs of all, which no checksum covers. Fails with [`LogError::Corrupt`].
+    pub fn verify_read(&mut self, offset: Offset, bytes: u64) -> Result<(), LogError> {
+        let (epochs, mut verified) = (self.epochs()?.clone(), 0);
+        self.for_each_header(offset, self.log_end, |load_batch, header| {
+            let corrupt = |reason| LogError::Corrupt {
+                offsets: header.base_offset..header.next_offset(),
+                reason,
+            };
+            if verified == 0 {
+                load_batch()?
+                    .verify_crc()
+                    .map_err(|error| corrupt(error.to_string()))?;
+            }
+            let (found, expected) = (
+                header.leader_epoch,
+                epochs.epoch_for_offset(header.base_offset),
+            );
+            if let Some(expected) = expected.filter(|it| *it != found) {
+                return Err(corrupt(format!(
+                    "the leader epoch is {found} instead of {expected}"
+                )));
+            }
+            verified += header.size_in_bytes() as u64;
+            Ok(if verified < bytes {
+                ControlFlow::Continue(())
+            } else {
+                ControlFlow::Break(())
+            })
+        })
     }
 
     /// Returns the checksum of the batch with the offset before `end`. Returns `None` unless that

@@ -1,7 +1,7 @@
 //! No record is lost when followers copy the log of a corrupt or failing leader.
 
 use environment::Disk;
-use environment_sim::Crash;
+use environment_sim::{Crash, DiskFault, DiskOperation};
 use scenarios::Fixture;
 
 use crate::lost_files::{KEYS, fixture_with_segments, remove_segment, stop_all};
@@ -13,6 +13,8 @@ use crate::one_partition::{
 const BASE_OFFSET_BYTE: u64 = 7;
 const LEADER_EPOCH_BYTE: u64 = 14;
 const RECORD_BYTE: u64 = 65;
+/// Makes a copy roll after each batch.
+const SMALL_SEGMENTS: (&str, &str) = ("internal.segment.bytes", "100");
 
 /// Leaves a log as an earlier release does after it has found the first segment missing: with a
 /// higher start offset and the `lost-files` marker. Such a log must be copied again.
@@ -30,6 +32,7 @@ fn fixture_without_first_segments(policy: &str) -> Fixture {
         ("cleanup.policy", policy),
         ("min.insync.replicas", "1"),
         ("min.compaction.lag.ms", "600000"),
+        SMALL_SEGMENTS,
     ];
     let mut fixture = fixture_with_segments(&[1, 2, 3], &configs);
     stop_all(&mut fixture);
@@ -58,6 +61,16 @@ fn start_with_corrupt_leader(fixture: &mut Fixture, base: i64, (byte, bit): (u64
     fixture.run_for_secs(20);
 }
 
+/// Keeps a follower's copy from getting past the second segment.
+fn stall_copy(fixture: &Fixture, member: usize) {
+    fixture.disk(member).inject(DiskFault {
+        operation: DiskOperation::Write,
+        path_contains: segment_path(2).display().to_string(),
+        error: std::io::ErrorKind::QuotaExceeded,
+        times: u32::MAX,
+    });
+}
+
 fn assert_cluster_recovers(fixture: &mut Fixture) {
     fixture.run_for_secs(130);
     assert_replicas_serve(fixture, &KEYS);
@@ -76,6 +89,7 @@ fn count_files(fixture: &Fixture, member: usize, extension: &str) -> usize {
 fn rebuilding_followers_can_repair_corrupt_leader() {
     for policy in ["delete", "compact"] {
         let mut fixture = fixture_without_first_segments(policy);
+        [1, 2].into_iter().for_each(|it| stall_copy(&fixture, it));
         start_with_corrupt_leader(&mut fixture, 2, (LEADER_EPOCH_BYTE, 0));
         for follower in [1, 2] {
             assert!(
@@ -83,6 +97,7 @@ fn rebuilding_followers_can_repair_corrupt_leader() {
                 "{policy}"
             );
             fixture.cluster.crash(follower, Crash::Process);
+            fixture.disk(follower).clear_faults();
             fixture.start_node(follower);
         }
         assert_cluster_recovers(&mut fixture);
@@ -99,24 +114,44 @@ fn corrupt_base_offset_leaves_no_gap_on_followers() {
 }
 
 #[test]
-fn corrupt_record_is_repaired_from_old_segments_without_scrub() {
-    let mut fixture = fixture_without_first_segments("delete");
-    start_with_corrupt_leader(&mut fixture, 2, (RECORD_BYTE, 0));
-    assert_replicas_serve(&fixture, &KEYS);
+fn corrupt_record_or_epoch_is_repaired_from_old_segments_without_scrub() {
+    for byte in [RECORD_BYTE, LEADER_EPOCH_BYTE] {
+        let mut fixture = fixture_without_first_segments("delete");
+        start_with_corrupt_leader(&mut fixture, 2, (byte, 0));
+        assert_replicas_serve(&fixture, &KEYS);
+        assert_cluster_recovers(&mut fixture);
+    }
 }
 
 #[test]
-fn corrupt_leader_epoch_is_not_copied() {
-    let mut fixture = fixture_without_first_segments("delete");
-    start_with_corrupt_leader(&mut fixture, 2, (LEADER_EPOCH_BYTE, 0));
-    assert_cluster_recovers(&mut fixture);
+fn corrupt_header_within_a_response_is_repaired_without_scrub() {
+    for byte in [BASE_OFFSET_BYTE, LEADER_EPOCH_BYTE] {
+        let mut fixture = fixture_with_segments(
+            &[1, 2, 3],
+            &[("cleanup.policy", "delete"), ("segment.ms", "3600000")],
+        );
+        let (disk, path) = (fixture.disk(0), segment_path(0));
+        let batch_bytes = disk.file_len(&path).unwrap() / KEYS.len() as u64;
+        disk.flip_bit(&path, 2 * batch_bytes + byte, 0).unwrap();
+        fixture.stop_node(FOLLOWER);
+        fixture
+            .disk(FOLLOWER)
+            .remove_dir_all(&partition_dir())
+            .unwrap();
+        start_and_settle(&mut fixture, FOLLOWER);
+        assert_replicas_serve(&fixture, &KEYS);
+    }
 }
 
 #[test]
 fn rebuilding_followers_keep_old_segments_after_unclean_election() {
     let mut fixture = fixture_without_first_segments("delete");
+    [1, 2].into_iter().for_each(|it| stall_copy(&fixture, it));
     start_with_corrupt_leader(&mut fixture, 2, (LEADER_EPOCH_BYTE, 0));
     fixture.cluster.crash(0, Crash::Machine);
+    [1, 2]
+        .into_iter()
+        .for_each(|it| fixture.disk(it).clear_faults());
     fixture.disk(0).wipe();
     fixture.run_for_secs(15);
     start_and_settle(&mut fixture, 0);
@@ -134,14 +169,11 @@ fn rebuilding_followers_keep_old_segments_after_unclean_election() {
 
 #[test]
 fn rebuilding_follower_discards_old_segments_when_two_other_replicas_are_in_sync() {
-    let mut fixture = fixture_with_segments(&[1, 2, 3], &[("cleanup.policy", "delete")]);
+    let mut fixture =
+        fixture_with_segments(&[1, 2, 3], &[("cleanup.policy", "delete"), SMALL_SEGMENTS]);
     fixture.stop_node(FOLLOWER);
     raise_start_by_loss(&fixture, FOLLOWER);
-    // The follower's rebuild cannot get past this corrupt epoch.
-    fixture
-        .disk(0)
-        .flip_bit(&segment_path(2), LEADER_EPOCH_BYTE, 0)
-        .unwrap();
+    stall_copy(&fixture, FOLLOWER);
     start_and_settle(&mut fixture, FOLLOWER);
     assert!(fixture.disk(FOLLOWER).exists(&incomplete_copy_marker()));
     assert_eq!(count_files(&fixture, FOLLOWER, "previous"), 0);

@@ -101,7 +101,7 @@ impl Replicas {
         }
     }
 
-    /// Sends a repair fetch for a corrupt batch from `leader`, which makes it verify that batch.
+    /// Sends a repair fetch for invalid batches from `leader`, which makes it verify them.
     pub(crate) fn report_corrupt_batch(
         &self,
         cx: &mut Context<'_>,

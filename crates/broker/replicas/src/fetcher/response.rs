@@ -3,6 +3,7 @@
 use codec::{Piece, Records};
 use environment::CallError;
 use metadata::Image;
+use partition_log::LogError;
 use protocol::ErrorCode;
 use protocol::messages::fetch::{FetchResponse, PartitionData};
 use records::{Batch, BatchError};
@@ -254,6 +255,12 @@ impl Replicas {
             FetchOutcome::Failed(error) => {
                 if cx.effects.note_disk_failure(hosted, &error) {
                     return;
+                }
+                if matches!(
+                    error,
+                    LogError::InvalidBatch(_) | LogError::NotContiguous { .. }
+                ) {
+                    self.report_corrupt_batch(cx, id.leader, key, requested.offset);
                 }
                 self.log_partition_error(hosted, id, key, &error.to_string());
                 self.pause_following(cx, (id, key), requested);

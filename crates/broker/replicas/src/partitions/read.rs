@@ -267,7 +267,7 @@ impl PartitionState {
         }
         if matches!(request.reader, Reader::Consumer(it) if it.is_repair) {
             self.log
-                .verify_batch_at(request.offset)
+                .verify_read(request.offset, request.max_bytes as u64)
                 .map_err(ReadFailure::Log)?;
         }
         let read = self.log.read(&LogRead {
