@@ -9,8 +9,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "copies: a corrupt leader releases a removed log",
             edits: &[edit(
                 "broker/replicas/src/disks/missing_files.rs",
-                "if !has_all_segments() {",
-                "if MUTATED { return Ok(()); } if !has_all_segments() {",
+                "if segments.finds_loss().unwrap_or(true) {",
+                "if MUTATED { return Ok(()); } if segments.finds_loss().unwrap_or(true) {",
             )],
         }],
         Finder::Test {

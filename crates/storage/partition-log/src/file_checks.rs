@@ -28,31 +28,40 @@ impl LogFiles {
     }
 }
 
-impl PartitionLog {
-    /// Returns a check that each segment's file exists and is long enough. It lists the directory,
-    /// so run it without the partition lock. It also fails if a segment is deleted meanwhile.
-    pub fn segment_check(&self) -> impl FnOnce() -> bool + use<> {
-        let files = self.files.clone();
-        let segments = Vec::from_iter(self.segments.iter().map(|it| (it.base, it.size)));
-        move || {
-            let sizes = files.sizes_on_disk().unwrap_or_default();
-            let stored = |base| sizes.get(&file_name(base, FileKind::Log));
-            segments
-                .iter()
-                .all(|(base, size)| stored(*base) >= Some(size))
-        }
-    }
+/// The sizes that the segment files of a log must have at least.
+#[derive(Debug)]
+pub struct SegmentCheck {
+    files: LogFiles,
+    sizes: Vec<(Offset, u64)>,
+}
 
-    /// Returns whether the file of a segment is known to be missing or too short.
-    #[must_use]
-    pub fn lacks_segment_files(&self) -> bool {
-        self.segments.iter().any(|segment| {
-            let path = self.files.path(&file_name(segment.base, FileKind::Log));
-            match self.files.disk().file_len(&path) {
-                Ok(len) => len < segment.size,
-                Err(error) => error.kind() == io::ErrorKind::NotFound,
+impl SegmentCheck {
+    /// Returns whether a file is missing or too short (blocking). That includes a segment that the
+    /// log has deleted since.
+    pub fn finds_loss(&self) -> io::Result<bool> {
+        for &(base, size) in &self.sizes {
+            match self
+                .files
+                .disk()
+                .file_len(&self.files.path(&file_name(base, FileKind::Log)))
+            {
+                Ok(len) if len >= size => {}
+                Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
+                _ => return Ok(true),
             }
-        })
+        }
+        Ok(false)
+    }
+}
+
+impl PartitionLog {
+    /// Returns a check of the segment files that can run without the partition lock.
+    #[must_use]
+    pub fn segment_check(&self) -> SegmentCheck {
+        SegmentCheck {
+            files: self.files.clone(),
+            sizes: self.segments.iter().map(|it| (it.base, it.size)).collect(),
+        }
     }
 
     /// If a check is due, fails unless the active segment's file has the segment's size plus the

@@ -87,6 +87,7 @@ pub use error::LogError;
 pub use expectation::{EndPolicy, ExpectedLog};
 pub use extent::RangeStats;
 pub use file_cache::FileCache;
+pub use file_checks::SegmentCheck;
 pub use log::{
     Flush, FlushScope, PartitionLog, ReadOutcome, ReadRequest, Recovery, RetentionOutcome,
     TimestampAndOffset,

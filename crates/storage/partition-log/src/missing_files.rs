@@ -36,6 +36,8 @@ impl PartitionLog {
         self.replace_directory_files(&sizes)?;
         self.insert_segments_of_missing_ranges(self.log_start..self.log_end, now.wall);
         let (mut lost, mut lacks_aborts) = (Vec::new(), false);
+        let active_bytes = |log: &Self| log.segments.last().map(|it| it.size);
+        let bytes_before = active_bytes(self);
         for index in 0..self.segments.len() {
             // A repair extends a file before it records the new size.
             let is_compacted = self.segment_base(index)
@@ -74,7 +76,8 @@ impl PartitionLog {
                 }
             }
         }
-        if lost.last().is_some_and(|it| it.end == self.log_end) {
+        if active_bytes(self) < bytes_before || lost.last().is_some_and(|it| it.end == self.log_end)
+        {
             // The name of the next segment preserves the log end offset across a restart.
             self.roll(self.log_end, now)?;
         }
@@ -193,7 +196,7 @@ impl PartitionLog {
             self.files.release(base, kind);
         }
         if index + 1 == self.segments.len() {
-            (self.writer, self.must_roll) = (None, offsets.is_some());
+            (self.writer, self.must_roll) = (None, from < self.log_end);
         }
         self.truncation_count += 1;
         self.replacement_count += 1;

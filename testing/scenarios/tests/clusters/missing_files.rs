@@ -8,7 +8,7 @@ use scenarios::{Fixture, Layout, TOPIC_RESOURCE, member_index, seeds, sized_fetc
 use crate::lost_files::KEYS;
 use crate::one_partition::{
     TOPIC, assert_replicas_serve, delete_records, partition_dir, partition_files, put,
-    start_and_settle, start_partition_in,
+    start_and_settle, start_partition_in, try_put,
 };
 
 /// Writes each key to its own segment, and restarts the nodes, so that old segments are not open.
@@ -171,4 +171,27 @@ fn removed_files_are_restored_amid_random_restarts() {
             assert_intact(&mut fixture, &KEYS);
         }
     }
+}
+
+#[test]
+fn idle_replicas_replace_removed_files_in_turn() {
+    for pattern in ["", "02.log"] {
+        let mut fixture = start("", "delete");
+        for member in (0..3).rev() {
+            remove_files(&fixture, member, pattern);
+            fixture.run_for_secs(15);
+        }
+        assert_replicas_serve(&fixture, &KEYS);
+    }
+}
+
+#[test]
+fn log_accepts_writes_after_its_removed_records_are_deleted() {
+    let mut fixture = start("", "delete");
+    put(&mut fixture, "f", Some("1"));
+    delete_records(&mut fixture, 6);
+    (0..3).for_each(|member| remove_files(&fixture, member, ""));
+    fixture.run_for_secs(2);
+    fixture.wait_until("a write", |it| try_put(it, "g", Some("1")) == 0);
+    assert_replicas_serve(&fixture, &["g"]);
 }

@@ -1,23 +1,70 @@
 //! Periodic checkpoints of high watermarks, recovery points and log start offsets.
 //!
 //! The timer only notes offsets in memory. The files are written by disk jobs, at most one per log
-//! directory, so a slow disk delays only its own checkpoints.
+//! directory, so a slow disk delays only its own checkpoints. The job also looks for segment
+//! files that were removed by hand, which an idle log would not notice.
 
-use std::sync::Arc;
+use std::collections::BTreeMap;
+use std::io;
+use std::sync::{Arc, OnceLock};
 
-use environment::Output;
-use partition_log::LogError;
+use environment::{File, Job, Output};
+use partition_log::{CheckpointJob, LogError, SegmentCheck};
 
-use crate::Replicas;
 use crate::disks::jobs::DiskJob;
 use crate::partitions::PartitionState;
 use crate::runtime::context::{Context, Effects};
 use crate::runtime::deadlines::{Task, TimerEvent};
+use crate::{PartitionKey, Replicas};
+
+/// The average number of segment files that the broker checks with each checkpoint, at most.
+const CHECKED_FILES_MAX: usize = 2000;
+
+/// The periodic job of one log directory.
+#[derive(Debug)]
+pub struct DirectoryJob {
+    checkpoint: CheckpointJob,
+    checks: Vec<(PartitionKey, SegmentCheck)>,
+    incomplete_logs: OnceLock<Vec<PartitionKey>>,
+}
+
+impl DirectoryJob {
+    /// Queues the logs that lack files, and handles a failed checkpoint.
+    pub(super) fn finish(&self, effects: &mut Effects, index: usize, error: Option<io::Error>) {
+        effects
+            .missing_files
+            .extend(self.incomplete_logs.get().into_iter().flatten());
+        if let Some(error) = error {
+            on_checkpoint_error(effects, index, &CheckpointJob::log_error(error));
+        }
+    }
+}
+
+impl Job for DirectoryJob {
+    fn file(&self) -> Option<&Arc<dyn File>> {
+        self.checkpoint.file()
+    }
+
+    fn run(&self) -> io::Result<()> {
+        let failed = self
+            .checks
+            .iter()
+            .filter(|(_, it)| it.finds_loss().unwrap_or(true));
+        self.incomplete_logs
+            .get_or_init(|| failed.map(|(key, _)| *key).collect());
+        self.checkpoint.run()
+    }
+}
 
 impl Replicas {
     /// Starts a checkpoint in each log directory that has none in flight.
     pub fn checkpoint(&self, cx: &mut Context<'_>) {
-        for hosted in self.partitions.all() {
+        let (all, round) = (
+            self.partitions.all(),
+            self.disk_jobs.next_checkpoint_round(),
+        );
+        let mut checks = BTreeMap::<usize, Vec<_>>::new();
+        for hosted in &all {
             // If the partition's lock is held by a slow disk operation, the checkpoint keeps the
             // previously recorded high watermark.
             let Some(mut state) = hosted.lock_unless_stalled() else {
@@ -25,8 +72,17 @@ impl Replicas {
             };
             state.record_high_watermark();
             hosted.record_size(state.log.size_bytes());
+            // Each log has the same share of the checks.
+            let period = (all.len() * state.log.segment_count()).div_ceil(CHECKED_FILES_MAX);
+            if period > 0 && (round + hosted.serial).is_multiple_of(period as u64) {
+                let key = (hosted.topic_id, hosted.name.partition);
+                checks
+                    .entry(hosted.directory())
+                    .or_default()
+                    .push((key, state.log.segment_check()));
+            }
             if let Err(error) = state.log.release_unused_space() {
-                cx.effects.note_disk_failure(&hosted, &error);
+                cx.effects.note_disk_failure(hosted, &error);
             }
         }
         let in_flight = self.disk_jobs.directories_checkpointing();
@@ -35,9 +91,14 @@ impl Replicas {
             .filter_map(|(index, directory)| Some((index, directory.as_ref()?.begin_checkpoint())))
             .collect();
         for (index, checkpoint) in started {
-            match checkpoint.map(Arc::new) {
+            match checkpoint {
                 Ok(checkpoint) => {
-                    let disk_job = DiskJob::Checkpoint(index);
+                    let checkpoint = Arc::new(DirectoryJob {
+                        checkpoint,
+                        checks: checks.remove(&index).unwrap_or_default(),
+                        incomplete_logs: OnceLock::new(),
+                    });
+                    let disk_job = DiskJob::Checkpoint(index, Arc::clone(&checkpoint));
                     let job = self.disk_jobs.begin(cx.now.instant, disk_job);
                     cx.out.push(Output::Run(job, checkpoint));
                 }

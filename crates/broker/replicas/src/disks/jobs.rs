@@ -8,12 +8,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use environment::{File, JobId, Output};
-use partition_log::{CheckpointJob, Cleaning, LogMove, Repair, ScrubJob, TailCopy};
+use partition_log::{Cleaning, LogMove, Repair, ScrubJob, TailCopy};
 use replica_core::Durability;
 use types::{Instant, Offset};
 
 use crate::Replicas;
-use crate::disks::checkpoints::on_checkpoint_error;
+use crate::disks::checkpoints::DirectoryJob;
 use crate::locked;
 use crate::partitions::HostedPartition;
 use crate::runtime::context::Context;
@@ -33,7 +33,7 @@ pub enum DiskJob {
     /// Runs one compaction step.
     Clean(Arc<HostedPartition>, Arc<Cleaning>),
     /// Writes the checkpoint files of the log directory with this index.
-    Checkpoint(usize),
+    Checkpoint(usize, Arc<DirectoryJob>),
     /// Runs one step of a move to the log directory with this index.
     Move(usize, Arc<LogMove>),
     /// Runs one step of setting records aside in the log directory with this index.
@@ -63,7 +63,7 @@ impl DiskJob {
             | Self::Scrub(hosted, ..)
             | Self::Repair(hosted, _)
             | Self::Clean(hosted, _) => hosted.directory(),
-            Self::Checkpoint(index) | Self::Move(index, _) | Self::SetAside(index, _) => *index,
+            Self::Checkpoint(index, _) | Self::Move(index, _) | Self::SetAside(index, _) => *index,
         }
     }
 }
@@ -77,7 +77,7 @@ impl fmt::Debug for DiskJob {
             Self::Clean(hosted, _) => ("Clean", hosted),
             Self::Move(index, _) => return f.debug_tuple("Move").field(index).finish(),
             Self::SetAside(index, _) => return f.debug_tuple("SetAside").field(index).finish(),
-            Self::Checkpoint(index) => return f.debug_tuple("Checkpoint").field(index).finish(),
+            Self::Checkpoint(index, _) => return f.debug_tuple("Checkpoint").field(index).finish(),
         };
         f.debug_tuple(operation).field(&hosted.name).finish()
     }
@@ -92,6 +92,7 @@ pub(crate) struct DiskJobs {
 #[derive(Debug, Default)]
 struct State {
     last_job_id: u64,
+    checkpoint_round: u64,
     /// Each job with its start time.
     in_flight: BTreeMap<JobId, (Instant, DiskJob)>,
     /// When a job last ended in each log directory.
@@ -113,6 +114,12 @@ impl DiskJobs {
         JobId(state.last_job_id)
     }
 
+    pub(crate) fn next_checkpoint_round(&self) -> u64 {
+        let mut state = locked(&self.state);
+        state.checkpoint_round += 1;
+        state.checkpoint_round
+    }
+
     /// Returns the directories that have a checkpoint in flight.
     pub(crate) fn directories_checkpointing(&self) -> BTreeSet<usize> {
         let state = locked(&self.state);
@@ -120,7 +127,7 @@ impl DiskJobs {
             .in_flight
             .values()
             .filter_map(|(_, disk_job)| match disk_job {
-                DiskJob::Checkpoint(index) => Some(*index),
+                DiskJob::Checkpoint(index, _) => Some(*index),
                 _ => None,
             });
         indexes.collect()
@@ -243,9 +250,8 @@ impl Replicas {
                 DiskJob::SetAside(index, copy) => {
                     return self.continue_tail_copy(cx, *index, Arc::clone(copy));
                 }
-                DiskJob::Checkpoint(index) => {
-                    let error = CheckpointJob::log_error(error);
-                    return on_checkpoint_error(&mut cx.effects, *index, &error);
+                DiskJob::Checkpoint(index, job) => {
+                    return job.finish(&mut cx.effects, *index, Some(error));
                 }
             };
             if matches!(disk_job, DiskJob::Clean(..)) {
@@ -285,7 +291,7 @@ impl Replicas {
             DiskJob::Clean(hosted, cleaning) => self.on_cleaning_step_done(cx, (hosted, cleaning)),
             DiskJob::Move(_, copy) => self.on_move_step_done(cx, &copy),
             DiskJob::SetAside(index, copy) => self.continue_tail_copy(cx, index, copy),
-            DiskJob::Checkpoint(_) => {}
+            DiskJob::Checkpoint(index, job) => job.finish(&mut cx.effects, index, None),
         }
     }
 }

@@ -19,7 +19,7 @@ impl Replicas {
         cx: &mut Context<'_>,
         hosted: &Arc<HostedPartition>,
     ) -> Result<(), ErrorCode> {
-        let (has_all_segments, is_suspect, has_remote_part) = {
+        let (segments, is_suspect, has_remote_part) = {
             let log = &hosted
                 .lock_unless_stalled()
                 .ok_or(ErrorCode::OffsetNotAvailable)?
@@ -27,7 +27,7 @@ impl Replicas {
             let has_remote_part = log.log_start_offset() < log.local_start_offset();
             (log.segment_check(), log.is_suspect(), has_remote_part)
         };
-        if !has_all_segments() {
+        if segments.finds_loss().unwrap_or(true) {
             cx.effects.check_files(hosted);
             return Err(ErrorCode::OffsetNotAvailable);
         }
