@@ -388,6 +388,11 @@ impl PartitionLog {
         if self.segments.is_empty() {
             // Most of a broker's logs may never have a second segment.
             self.segments.reserve_exact(1);
+            if let Some(id) = self.topic_id.filter(|_| !self.files.is_metadata_log()) {
+                self.files
+                    .environment
+                    .add_recent_log(&self.files.partition, id)?;
+            }
         }
         self.segments.push(Segment::new(base, now.wall));
         self.writer = Some(AppendState::default());

@@ -16,6 +16,7 @@ mod losses;
 pub(crate) mod new_logs;
 mod opening;
 mod pending_registration;
+pub(crate) mod recent_logs;
 pub(crate) mod removed_replicas;
 mod renaming;
 mod restart;
@@ -171,6 +172,8 @@ impl LogDirectory {
         environment.strays = StrayDirectories::load(&*disk, &environment.path, &listed)?;
         environment.departures = departures::Departures::load(&entries);
         environment.new_logs = new_logs;
+        environment.recent_logs =
+            recent_logs::RecentLogs::load(&*disk, &environment.path, restart)?;
         environment.is_imported = previous.is_foreign();
         environment.removed_replicas = RemovedReplicas::load(&*disk, &environment.path)?;
         environment.stamp = history::StampFile::load(&*disk, &environment.path)?;
@@ -412,6 +415,12 @@ impl LogDirectory {
         let mut expected = expected.into();
         expected.end_min = expected.end_min.max(self.take_expected_end(partition));
         let found_id = self.topic_id_of(partition)?;
+        let is_recent = expected
+            .topic_id
+            .is_some_and(|id| self.environment.recent_logs.take(partition, id));
+        if is_recent && (!self.has_log(partition) || self.has_placeholder(partition)) {
+            expected.end_min = expected.end_min.max(Offset(1));
+        }
         let mut had_other_topic = false;
         let (mut stored_id, mut reinstated) = (found_id, None);
         if let Some(topic_id) = expected.topic_id.filter(|id| found_id != Some(*id)) {
@@ -461,6 +470,7 @@ impl LogDirectory {
     /// records, except those of the logs that `may_be_opened`. The others belong to deleted topics.
     pub fn forget_expected_ends(&self, may_be_opened: impl Fn(&TopicPartition) -> bool) {
         self.expected_ends.retain(may_be_opened);
+        self.environment.recent_logs.forget_expected();
     }
 
     /// Like [`LogDirectory::open_log`], but for the metadata log. The controller closes this log

@@ -24,6 +24,7 @@ use crate::directory::departures::Departures;
 use crate::directory::history::StampFile;
 use crate::directory::identity::{Identity, verify_directory_id};
 use crate::directory::new_logs::NewLogs;
+use crate::directory::recent_logs::RecentLogs;
 use crate::directory::removed_replicas::RemovedReplicas;
 use crate::directory::strays::StrayDirectories;
 use crate::error::{IoContext, LogError};
@@ -49,6 +50,7 @@ pub(crate) struct DirectoryState {
     pub(crate) removed_replicas: RemovedReplicas,
     /// Topic IDs of recently created logs.
     pub(crate) new_logs: NewLogs,
+    pub(crate) recent_logs: RecentLogs,
     pub(crate) cleaner_offsets: CheckpointFile,
     /// Serializes writes to the list of lost records.
     pub(crate) loss_file_lock: Mutex<()>,
@@ -84,6 +86,7 @@ impl DirectoryState {
             is_imported: false,
             removed_replicas: RemovedReplicas::default(),
             new_logs: NewLogs::default(),
+            recent_logs: RecentLogs::default(),
             cleaner_offsets,
             loss_file_lock: Mutex::default(),
             free_space: FreeSpace::default(),

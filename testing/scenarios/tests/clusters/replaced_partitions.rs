@@ -496,3 +496,21 @@ fn followers_correct_too_high_epoch_in_checkpoint_of_leader() {
             .all(|it| set_aside(fixture, it).is_empty())
     );
 }
+
+#[test]
+fn log_that_no_checkpoint_covers_is_missed_after_kill() {
+    for setup in setups() {
+        let fixture = &mut start_ledger(
+            1,
+            setup,
+            "replica.high.watermark.checkpoint.interval.ms=600000\n",
+        );
+        [1, 2].into_iter().for_each(|it| fixture.stop_node(it));
+        fixture.cluster.crash(3, Crash::Process);
+        fixture
+            .disk(3)
+            .remove_dir_all(format!("/data/{TOPIC}-0").as_ref())
+            .unwrap();
+        assert_recovers_with(fixture, &[0]);
+    }
+}

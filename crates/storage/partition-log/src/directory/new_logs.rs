@@ -128,7 +128,7 @@ impl State {
 }
 
 /// Parses the file. The last line for a partition wins, and a truncated line is ignored.
-fn parse_topic_ids(content: &[u8]) -> BTreeMap<TopicPartition, TopicId> {
+pub(super) fn parse_topic_ids(content: &[u8]) -> BTreeMap<TopicPartition, TopicId> {
     let text = String::from_utf8_lossy(content);
     let complete_lines = text
         .split_inclusive('\n')

@@ -419,6 +419,7 @@ impl DirectoryState {
             return Ok(());
         }
         self.write_removed_replicas()?;
+        self.trim_recent_logs()?;
         self.write_stamp()
     }
 
