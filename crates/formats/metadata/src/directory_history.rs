@@ -43,7 +43,7 @@ impl DirectoryAge {
 }
 
 /// What the controller knows of a broker's log directories.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Debug)]
 pub struct DirectoryHistory {
     pub age: DirectoryAge,
     /// When the broker last registered with lost data, or `NONE`.
@@ -54,24 +54,24 @@ pub struct DirectoryHistory {
     pub shutdown: BrokerEpoch,
     /// The latest process that reports its run, which Kafka and earlier releases do not.
     pub reporter: IncarnationId,
-    /// Its log directory if it has only one, which metadata versions before 3.7-IV2 do not store.
-    pub directory: Option<DirectoryId>,
-    /// The number of its log directories.
-    pub directory_count: usize,
+    /// The log directories with which it has started.
+    pub directories: Vec<DirectoryId>,
     /// Whether the broker may have started without one of its directories, and has not joined all
     /// its ISRs since.
     pub may_lack_directory: bool,
 }
 
 impl DirectoryHistory {
+    /// Keeps the value within the size limit of a setting.
+    const DIRECTORIES_MAX: usize = 1000;
+
     const EMPTY: Self = Self {
         age: DirectoryAge::Current,
         restored_at: Timestamp::NONE,
         run: BrokerEpoch::NONE,
         shutdown: BrokerEpoch::NONE,
         reporter: IncarnationId::ZERO,
-        directory: None,
-        directory_count: 0,
+        directories: Vec::new(),
         may_lack_directory: false,
     };
 
@@ -90,8 +90,12 @@ impl DirectoryHistory {
             run: BrokerEpoch(fields.next()?.parse().ok()?),
             shutdown: BrokerEpoch(fields.next()?.parse().ok()?),
             reporter: fields.next()?.parse().ok()?,
-            directory: fields.next().and_then(|it| it.parse().ok()),
-            directory_count: fields.next().and_then(|it| it.parse().ok()).unwrap_or(0),
+            directories: fields
+                .next()
+                .unwrap_or_default()
+                .split(',')
+                .flat_map(str::parse)
+                .collect(),
             may_lack_directory: fields.next() == Some("true"),
         })
     }
@@ -104,16 +108,32 @@ impl DirectoryHistory {
             DirectoryAge::Outdated(epoch) => &format!("outdated {epoch}"),
             DirectoryAge::Replaced(epoch) => &format!("replaced {epoch}"),
         };
-        let directory = self.directory.map_or("-".to_owned(), |it| it.to_string());
+        let directories =
+            Vec::from_iter(self.directories.iter().map(ToString::to_string)).join(",");
         format!(
-            "{age} {} {} {} {} {directory} {} {}",
-            self.restored_at.0,
-            self.run,
-            self.shutdown,
-            self.reporter,
-            self.directory_count,
-            self.may_lack_directory
+            "{age} {} {} {} {} {directories} {}",
+            self.restored_at.0, self.run, self.shutdown, self.reporter, self.may_lack_directory
         )
+    }
+
+    /// Records a process with its directories, unless it is known already.
+    pub fn set_reporter(&mut self, incarnation: IncarnationId, directories: &[DirectoryId]) {
+        if std::mem::replace(&mut self.reporter, incarnation) != incarnation {
+            self.directories = directories
+                .iter()
+                .copied()
+                .take(Self::DIRECTORIES_MAX)
+                .collect();
+        }
+    }
+
+    /// Returns the log directories with which `broker` has started, or none if they are unknown.
+    #[must_use]
+    pub fn directories_of<'a>(&'a self, broker: &'a BrokerRegistration) -> &'a [DirectoryId] {
+        match self.reporter == broker.incarnation_id {
+            true => &self.directories,
+            false => &broker.log_dirs,
+        }
     }
 
     /// Returns the latest epoch that the directories of `broker` must show.
@@ -150,7 +170,7 @@ impl Image {
     ) -> Option<Record> {
         let key = key(broker);
         let before = self.parse_directory_history(&key);
-        let mut after = before;
+        let mut after = before.clone();
         change(&mut after);
         (after != before).then(|| ConfigResource::internal().record(&key, Some(after.encode())))
     }

@@ -135,26 +135,47 @@ fn leader_without_its_log_waits_with_old_metadata() {
 }
 
 #[test]
-fn absent_logs_are_compared_after_upgrade_with_old_metadata() {
-    let fixture = &mut start(OLD_METADATA);
+fn unwritten_partition_of_earlier_release_does_not_wait() {
+    let fixture = &mut start_ledger(1, OLD_METADATA, "");
+    fixture.create_assigned_topic("unwritten", &[&[3, 4]], &[]);
     stop_replicas(fixture);
-    let disk = fixture.disk(LAST_LEADER);
-    disk.remove_dir_all(format!("/b/{TOPIC}-0").as_ref())
+    fixture
+        .disk(LAST_LEADER)
+        .remove_dir_all("/data/unwritten-0".as_ref())
         .unwrap();
-    for name in [
-        "recovery-point-offset-checkpoint",
-        "replication-offset-checkpoint",
-    ] {
-        disk.write_atomically(format!("/b/{name}").as_ref(), b"0\n0\n")
-            .unwrap();
-    }
     let epoch = fixture
         .image()
         .broker(broker_id(LAST_LEADER))
         .unwrap()
         .epoch;
     write_kafka_markers(fixture, LAST_LEADER, epoch.0);
-    assert_waits_for_other_replicas(fixture, "/data,/b");
+    fixture.start_node(LAST_LEADER);
+    fixture.run_for_secs(10);
+    assert!(fixture.partition("unwritten", 0).has_leader());
+}
+
+#[test]
+fn failed_or_full_disks_cause_no_endless_elections_with_old_metadata() {
+    for is_full in [true, false] {
+        let fixture = &mut start(OLD_METADATA);
+        if is_full {
+            REPLICAS
+                .into_iter()
+                .for_each(|it| fixture.disk(it).set_free_space(0));
+        } else {
+            fixture.reassign(TOPIC, &[4]);
+            fixture.run_for_secs(5);
+            fixture.fail_disk(LAST_LEADER, DiskOperation::Write, "/b/", 1);
+        }
+        let [first, second] = [1, 2].map(|number| {
+            for _ in 0..20 {
+                try_write(fixture, number);
+                fixture.run_for_secs(1);
+            }
+            fixture.partition(TOPIC, 0).partition_epoch
+        });
+        assert_eq!(first, second, "full: {is_full}");
+    }
 }
 
 #[test]

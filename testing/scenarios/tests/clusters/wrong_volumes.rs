@@ -39,7 +39,7 @@ fn old_duplicates_of_all_replicas_wait_for_newer_logs() {
 
 #[test]
 fn former_disks_wait_also_after_empty_ones() {
-    for setup in setups() {
+    for setup in setups().chain([OLD_METADATA]) {
         let fixture = &mut start_ledger(1, setup, "");
         restart_all_with(fixture, "/data,/b", |_, _| {});
         restart_all_with(fixture, "/b", |it, member| {
@@ -150,4 +150,28 @@ fn empty_volumes_are_recognized_in_metadata_without_directories() {
     crate::volumes::start_on(fixture, 1, "/new");
     crate::ledger::recover(fixture);
     assert_eq!(fixture.strays_report(1, TOPIC), "");
+}
+
+#[test]
+fn returned_volume_ends_the_wait_of_all_its_partitions() {
+    for setup in [setups().next().unwrap(), OLD_METADATA] {
+        for wrong in ["/c", "/empty,/c"] {
+            let fixture = &mut start_ledger(1, setup, "");
+            fixture.create_assigned_topic("unwritten", &[&[2, 3, 4]], &[]);
+            fixture.create_assigned_topic("sole", &[&[4]], &[]);
+            fixture.run_for_secs(1);
+            let request = scenarios::produce_request("sole", 0, fixture.batch(None, None));
+            assert_eq!(fixture.produce_to(3, &request).error_code, 0);
+            for directories in ["/data,/c", wrong, "/data,/c"] {
+                restart_all_with(fixture, directories, |_, _| {});
+            }
+            assert_recovers_with(fixture, &[0]);
+            assert!(fixture.partition("unwritten", 0).has_leader(), "{wrong}");
+            assert!(
+                !fixture
+                    .strays_report(3, "sole")
+                    .contains("directory is missing")
+            );
+        }
+    }
 }

@@ -24,6 +24,9 @@ use crate::partitions::substitutes::Substitutes;
 use crate::runtime::context::{Context, Effects};
 use crate::runtime::sync::{Mutex, MutexGuard};
 
+const REMEDY: &str = "check the mount and the permissions of its files; if the disk has failed, \
+    replace the disk, or remove the directory from log.dirs; then start this node again";
+
 #[derive(Debug)]
 pub(crate) enum HostingError {
     /// The replica is, or may be, in an offline directory.
@@ -217,9 +220,14 @@ impl Replicas {
             .find(|(_, directory)| Some(directory.id()) == assigned)
             .map(|(index, _)| *index);
         let is_in_other_directory = assigned.is_some_and(|assigned| !assigned.is_reserved());
-        if let Some((index, holder)) =
-            select_existing_log(now, &open, &self.substitutes, assigned_index, topic, name)?
-        {
+        if let Some((index, holder)) = select_existing_log(
+            now,
+            &open,
+            &self.substitutes,
+            (assigned_index, !is_in_other_directory),
+            topic,
+            name,
+        )? {
             let may_have_newer_log = is_any_offline
                 && is_in_other_directory
                 && assigned_index.is_none()
@@ -332,10 +340,8 @@ impl Replicas {
                 true => "it holds the log of this node's controller",
                 false => "no other log directory is left",
             };
-            let message = format!(
-                "log directory {display_path} failed and {consequence}: {why}; replace the disk, \
-                 or remove the directory from log.dirs, and start this node again"
-            );
+            let message =
+                format!("log directory {display_path} failed and {consequence}: {why}; {REMEDY}");
             tracing::error!(name: "the last log directory fails", "{message}");
             cx.out.push(Output::Exit(message));
             return Some(closed);
@@ -343,8 +349,7 @@ impl Replicas {
         tracing::error!(
             path = %display_path, %why, replicas = closed.len(),
             "a log directory failed, and its replicas are offline; the other log directories stay \
-             in use. Replace the disk, or remove the directory from log.dirs, and restart this \
-             broker"
+             in use. To recover, {REMEDY}"
         );
         Some(closed)
     }
@@ -370,9 +375,7 @@ impl Replicas {
             self.fetcher.remove_partition((hosted.topic_id, index));
             self.directory_assignments
                 .remove_replica((hosted.topic_id, index));
-            if let Some(partition) = self.shared.image.load().partition(hosted.topic_id, index) {
-                self.report_offline_replica((hosted.topic_id, index), partition);
-            }
+            self.report_offline_replica(&self.shared.image.load(), (hosted.topic_id, index));
             let ended = hosted.retire(cx.now, &mut cx.effects, |log| {
                 log.abandon();
                 Ok(())
@@ -402,13 +405,13 @@ fn select_existing_log<'a>(
     now: Now,
     directories: &[(usize, &'a LogDirectory)],
     substitutes: &Substitutes,
-    assigned: Option<usize>,
+    (assigned, is_unassigned): (Option<usize>, bool),
     topic: TopicId,
     name: &TopicPartition,
 ) -> Result<Option<(usize, &'a LogDirectory)>, HostingError> {
     let mut holders = find_holders(directories, topic, name)?;
     let preferred = substitutes
-        .returned_original((topic, name), &holders, assigned)
+        .returned_original((topic, name), &holders, (assigned, is_unassigned))
         .or(assigned);
     // A directory that is back online has either the log that a placeholder stood in for, or a
     // stale copy of a log that has since moved.

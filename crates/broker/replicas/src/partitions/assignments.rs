@@ -137,7 +137,7 @@ impl Replicas {
         let Some(hosted) = self.partitions.get(topic_id, index) else {
             // Its log is deferred, or could not be opened.
             if self.offline_directories.contains_replica(topic_id, index) {
-                self.report_offline_replica((topic_id, index), after);
+                self.report_offline_replica(image, (topic_id, index));
             }
             return;
         };

@@ -10,7 +10,7 @@ use types::{BrokerEpoch, BrokerId, DirectoryId, LeaderEpoch, LogVersion};
 
 use super::PartitionState;
 use super::opening::NewReplica;
-use super::substitutes::{Cause, Substitute, Substitutes};
+use super::substitutes::{Cause, Substitute, Substitutes, UNKNOWN_ORIGINAL};
 use crate::reports::log_reports::read_log_end;
 use crate::{PartitionKey, Replicas};
 
@@ -18,8 +18,8 @@ use crate::{PartitionKey, Replicas};
 pub(crate) enum LogOrigin {
     /// See [`Cause::MissingDirectory`]. The log has not been compared with a leader's yet.
     MissingDirectory,
-    /// The log is empty and must be compared with the others, but may never have had records.
-    PossiblyUnused,
+    /// The log is empty, and has replaced that of another topic with its name.
+    Recreated,
     Other,
 }
 
@@ -41,8 +41,15 @@ impl Origins<'_> {
         !id.is_reserved() && self.directories.iter().flatten().all(|it| it.id() != id)
     }
 
-    fn has_original(&self, substitute: &Substitute) -> bool {
-        substitute.original.is_some_and(|id| !self.is_absent(id))
+    /// Returns whether the directory of the better log is back. If that is unknown, it is the
+    /// `holder` of the log, provided that it was last used just before the substitute.
+    fn has_original(&self, substitute: &Substitute, holder: &LogDirectory) -> bool {
+        match substitute.original {
+            Some(UNKNOWN_ORIGINAL) => holder.last_run().map_or(holder.is_imported(), |it| {
+                it.broker_epoch == substitute.previous_epoch
+            }),
+            original => original.is_some_and(|id| !self.is_absent(id)),
+        }
     }
 
     fn has_missed_run(&self, directory: &LogDirectory) -> bool {
@@ -86,15 +93,17 @@ impl Origins<'_> {
         let awaiting = self
             .substitutes
             .pending(key)
-            .filter(|it| it.original == Some(holder.id()));
+            .filter(|it| it.may_await(holder));
         self.is_older_copy(holder)
             || match awaiting {
                 Some(substitute) => holder
                     .last_run()
                     .is_some_and(|it| it.broker_epoch < substitute.previous_epoch),
                 None => {
-                    assigned.is_some_and(|it| it != INCOMPLETE_DIRECTORY && self.is_absent(it))
-                        && self.has_missed_run(holder)
+                    assigned.is_some_and(|it| match it.is_reserved() {
+                        true => self.may_lack_directory,
+                        false => it != INCOMPLETE_DIRECTORY && self.is_absent(it),
+                    }) && self.has_missed_run(holder)
                 }
             }
     }
@@ -141,12 +150,14 @@ impl Origins<'_> {
     ) -> Result<LogOrigin, LogError> {
         let (partition, key) = (new.registration, (new.topic_id, new.name.partition));
         let assigned = partition.directory(self.local);
-        let original = assigned.filter(|it| self.is_absent(*it));
-        let is_unlocated = (!log.exists() || recovery.reinstated.is_some())
-            && self.may_be_in_any_directory(partition);
-        let is_missing = original.is_some() || is_unlocated && self.may_lack_directory;
-        // Earlier releases create a log only at its first append.
-        let is_unconfirmed = is_unlocated && holder.is_imported();
+        let is_newest =
+            log.exists() && self.newer_run.is_some() && holder.last_run() == self.newer_run;
+        let is_unlocated =
+            self.may_lack_directory && !is_newest && self.may_be_in_any_directory(partition);
+        let original = assigned
+            .filter(|it| self.is_absent(*it))
+            .or(is_unlocated.then_some(UNKNOWN_ORIGINAL));
+        let is_missing = original.is_some() && (!log.exists() || recovery.reinstated.is_some());
         if log.exists() && self.has_missed_run(holder) {
             self.substitutes.set_returned(key, true);
         }
@@ -155,12 +166,10 @@ impl Origins<'_> {
         let is_exchanged = partition.replicas.len() > 1
             && partition.counts_as_complete(self.local)
             && is_former_branch(log, partition);
-        if is_exchanged
-            || (is_unlocated && is_missing || is_unconfirmed) && partition.replicas.len() > 1
-        {
+        if is_exchanged || is_unlocated && is_missing && partition.replicas.len() > 1 {
             log.record_lost_files()?;
         }
-        let cause = if is_missing && (!log.exists() || recovery.reinstated.is_some()) {
+        let cause = if is_missing {
             Some(Cause::MissingDirectory)
         } else if partition.has_leader() && !log.exists() {
             // The replica is new, or can copy its leader's log.
@@ -181,7 +190,7 @@ impl Origins<'_> {
         };
         // Such an original is in use again, or is reported as a stray.
         self.substitutes
-            .remove_losses(key, |it| self.has_original(it));
+            .remove_losses(key, |it| self.has_original(it, holder));
         if cause.is_some() || self.substitutes.pending(key).is_some() {
             let end = holder.end_position(&new.name)?;
             let found = cause.map(|cause| Substitute {
@@ -196,7 +205,7 @@ impl Origins<'_> {
         }
         Ok(match cause {
             Some(Cause::MissingDirectory) => LogOrigin::MissingDirectory,
-            _ if is_recreated || is_unconfirmed => LogOrigin::PossiblyUnused,
+            _ if is_recreated => LogOrigin::Recreated,
             _ => LogOrigin::Other,
         })
     }
@@ -216,7 +225,7 @@ impl Origins<'_> {
         let earlier = self
             .substitutes
             .pending(key)
-            .filter(|it| !self.has_original(it) && !has_newer_disk);
+            .filter(|it| !self.has_original(it, holder) && !has_newer_disk);
         let is_same_log = |it: &Substitute| {
             it.is_unchanged(end) && (it.original.is_some() || !self.has_missed_run(holder))
         };
@@ -308,8 +317,7 @@ impl PartitionState {
     /// Returns whether a log that is being compared may lack flushed records, for which the
     /// election should wait.
     pub(crate) fn may_lack_flushed_records(&self) -> bool {
-        self.log.was_removed()
-            || self.log.has_lost_files() && self.origin != LogOrigin::PossiblyUnused
+        self.log.was_removed() || self.log.has_lost_files() && self.origin != LogOrigin::Recreated
     }
 }
 

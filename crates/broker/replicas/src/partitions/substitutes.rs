@@ -17,6 +17,9 @@ use super::HostedPartition;
 use crate::runtime::sync::Mutex;
 use crate::{PartitionKey, Replicas, locked};
 
+/// Stands for a missing directory that the metadata does not name.
+pub(super) const UNKNOWN_ORIGINAL: DirectoryId = DirectoryId::from_u128(u128::MAX);
+
 /// Why a log stands in for another.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Cause {
@@ -85,6 +88,12 @@ impl Substitute {
     /// Returns whether nothing was appended to a log that ends at `end`. It may have rolled.
     pub(super) fn is_unchanged(self, end: EndPosition) -> bool {
         end == self.end || (end.segment, end.bytes) == (self.end_offset, 0)
+    }
+
+    /// Returns whether `directory` may be that of the better log.
+    pub(super) fn may_await(self, directory: &LogDirectory) -> bool {
+        self.original
+            .is_some_and(|it| it == directory.id() || it == UNKNOWN_ORIGINAL)
     }
 
     /// Returns whether the log was left behind when its replica moved to another directory.
@@ -167,27 +176,46 @@ impl Substitutes {
     }
 
     /// Returns the one of `holders` with the longest log, if the `assigned` one has a substitute to
-    /// which nothing was written.
+    /// which nothing was written. If the metadata `is_unassigned`, the directory that was used last
+    /// takes its place.
     pub(crate) fn returned_original(
         &self,
         (topic, name): (TopicId, &TopicPartition),
         holders: &[(usize, &LogDirectory)],
-        assigned: Option<usize>,
+        (mut assigned, is_unassigned): (Option<usize>, bool),
     ) -> Option<usize> {
         let key = (topic, name.partition);
         let substitute = self
             .all(key)
             .into_iter()
             .rfind(|it| it.original.is_some())?;
+        if is_unassigned {
+            assigned = holders
+                .iter()
+                .max_by_key(|(_, it)| it.last_run())
+                .map(|(index, _)| *index);
+        }
         let is_unchanged = match holders.iter().find(|(index, _)| Some(*index) == assigned) {
             Some((_, holder)) => substitute.is_unchanged(holder.end_position(name).ok()?),
             None => assigned.is_some() || self.pending(key).is_some(),
         };
         let others = holders.iter().filter(|(index, _)| Some(*index) != assigned);
-        let (end, index) = others
-            .filter_map(|(index, it)| Some((it.end_position(name).ok()?, *index)))
+        let (end, is_original, index) = others
+            .filter_map(|(index, it)| {
+                Some((
+                    it.end_position(name).ok()?,
+                    substitute.may_await(it),
+                    *index,
+                ))
+            })
             .max()?;
-        (is_unchanged && end > substitute.end).then_some(index)
+        // An unwritten original shows that nothing was lost.
+        let is_as_good = is_original
+            && end == substitute.end
+            && self
+                .pending(key)
+                .is_some_and(|it| it.cause == Cause::MissingDirectory);
+        (is_unchanged && (end > substitute.end || is_as_good)).then_some(index)
     }
 
     /// Replaces or removes the pending substitute of a partition.

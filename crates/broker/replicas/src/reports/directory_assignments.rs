@@ -138,8 +138,7 @@ impl Replicas {
         let is_recorded = match reported {
             _ if image.level().has_directories() => registration.directory(id) == Some(reported),
             INCOMPLETE_DIRECTORY => !registration.counts_as_complete(id),
-            // The leader would keep adding it back to the ISR.
-            LOST_DIRECTORY => registration.leader != id,
+            LOST_DIRECTORY => !may_repeat_withdrawal(image, registration, id),
             _ => true,
         };
         if is_recorded {
@@ -166,15 +165,17 @@ impl Replicas {
 
     /// Queues a report for a replica in an offline directory, unless the metadata names its
     /// directory, whose failure the heartbeats report.
-    pub(crate) fn report_offline_replica(
-        &self,
-        key: PartitionKey,
-        registration: &PartitionRegistration,
-    ) {
-        if registration
-            .directory(self.shared.id)
-            .is_some_and(|it| it.is_reserved())
-        {
+    pub(crate) fn report_offline_replica(&self, image: &Image, key: PartitionKey) {
+        let id = self.shared.id;
+        let is_needed =
+            image
+                .partition(key.0, key.1)
+                .is_some_and(|it| match image.level().has_directories() {
+                    true => it.directory(id).is_some_and(|it| it.is_reserved()),
+                    // The controller would elect a sole replica again at once.
+                    false => it.counts_as_complete(id) && it.replicas.len() > 1,
+                });
+        if is_needed {
             locked(&self.directory_assignments.state)
                 .queued
                 .insert(key, INCOMPLETE_DIRECTORY);
@@ -335,6 +336,19 @@ impl Replicas {
             self.send_directory_assignments(cx);
         }
     }
+}
+
+/// Returns whether a withdrawn replica that is back in the ISR may leave it again. If the metadata
+/// has no directories, it does not show who else has withdrawn, so leadership would circle.
+pub(super) fn may_repeat_withdrawal(
+    image: &Image,
+    partition: &PartitionRegistration,
+    id: BrokerId,
+) -> bool {
+    image.level().has_directories()
+        || partition.leader == id
+            && partition.preferred_leader() == id
+            && partition.in_sync.len() > 1
 }
 
 fn group_by_directory(assignments: &BTreeMap<PartitionKey, DirectoryId>) -> Vec<DirectoryData> {

@@ -20,7 +20,7 @@ use crate::Replicas;
 use crate::disks::slow_appends::AppendCounter;
 use crate::locked;
 use crate::partitions::{HostedPartition, PartitionState};
-use crate::reports::directory_assignments::LeadershipBlock;
+use crate::reports::directory_assignments::{LeadershipBlock, may_repeat_withdrawal};
 use crate::runtime::sync::Mutex;
 
 /// The state of a replica's disk, accessible without the partition lock.
@@ -194,7 +194,10 @@ impl Replicas {
         }
         let id = self.shared.id;
         let is_new = self.block_leadership(hosted, reason);
-        if registration.in_sync.contains(&id) && self.is_directory_reported(hosted) {
+        if registration.in_sync.contains(&id)
+            && self.is_directory_reported(hosted)
+            && may_repeat_withdrawal(&image, registration, id)
+        {
             // Report again: the replica rejoined the ISR while the partition was idle.
             self.report_blocked_again(hosted);
         }

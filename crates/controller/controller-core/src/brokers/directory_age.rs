@@ -27,7 +27,13 @@ pub(super) fn registration_records(
     let predecessor = image.broker(id);
     if !is_rolled_back && predecessor.is_some_and(|it| it.incarnation_id == request.incarnation_id)
     {
-        return Vec::new();
+        // Another release's controller may have accepted its first registration.
+        let record = request.stamp.and_then(|_| {
+            image.directory_history_record(id, |it| {
+                it.set_reporter(request.incarnation_id, &request.log_dirs)
+            })
+        });
+        return Vec::from_iter(record);
     }
     let previous = request
         .previous_broker_epoch
@@ -49,14 +55,9 @@ pub(super) fn registration_records(
             history.may_lack_directory = !is_rolled_back
                 && (history.may_lack_directory
                     || predecessor.is_some_and(|it| may_lack_directory(request, it, history)));
-            history.directory_count = request.log_dirs.len();
+
             history.run = predecessor.map_or(history.run, |it| history.last_run(it));
-            history.reporter = request.incarnation_id;
-            history.directory = request
-                .log_dirs
-                .first()
-                .copied()
-                .filter(|_| request.log_dirs.len() == 1);
+            history.set_reporter(request.incarnation_id, &request.log_dirs);
         }
         if is_mismatch || is_rolled_back {
             // A snapshot that is restored after a reboot looks like a machine crash.
@@ -113,16 +114,21 @@ fn may_lack_directory(
     predecessor: &BrokerRegistration,
     history: &DirectoryHistory,
 ) -> bool {
-    let expected = match history.reporter == predecessor.incarnation_id {
-        true => history.directory_count,
-        false => predecessor.log_dirs.len(),
-    };
-    let epochs = request.stored_runs.iter().flat_map(|it| &it.epochs);
     predecessor.epoch == BrokerEpoch::UNRECORDED
-        || epochs
-            .filter(|it| **it >= history.last_run(predecessor))
-            .count()
-            < expected
+        || looks_new(request)
+        || history
+            .directories_of(predecessor)
+            .iter()
+            .any(|it| !request.log_dirs.contains(it))
+}
+
+/// Returns whether the directories show no earlier run. Neither do those of Kafka after a crash.
+fn looks_new(request: &BrokerRegistrationRequest) -> bool {
+    request.previous_broker_epoch == Some(BrokerEpoch::NONE)
+        && request
+            .stored_runs
+            .as_ref()
+            .is_some_and(|it| it.epochs.iter().all(|it| *it == BrokerEpoch::NONE))
 }
 
 /// Returns the age of the directories of `request`, unless they are simply the predecessor's.
@@ -132,11 +138,13 @@ fn age_if_exchanged(
     predecessor: &BrokerRegistration,
     history: &DirectoryHistory,
 ) -> Option<DirectoryAge> {
-    let only = history
-        .directory
-        .filter(|_| history.reporter == predecessor.incarnation_id);
+    let former = history.directories_of(predecessor);
     let is_known = |id: &DirectoryId| match predecessor.log_dirs.is_empty() {
-        true => only.is_none_or(|it| it == *id),
+        true => {
+            former.contains(id)
+                || former.is_empty()
+                    && (predecessor.epoch == BrokerEpoch::UNRECORDED || !looks_new(request))
+        }
         false => predecessor.log_dirs.contains(id),
     };
     let has_other_disks = !request.log_dirs.iter().any(is_known);

@@ -1,8 +1,8 @@
 //! Registrations whose history stamps show that the metadata has lost changes.
 
-use controller_core::{Decision, replacing_values};
+use controller_core::{BrokerRegistrationRequest, Decision, replacing_values};
 use metadata::{Config, HistoryStamp, Position, StampCheck, Term, UNACCEPTED_ROLLBACK};
-use types::{ControllerEpoch, LeaderEpoch, Timestamp, Uuid};
+use types::{BrokerEpoch, ControllerEpoch, LeaderEpoch, Timestamp, Uuid};
 
 use crate::cluster::{Simulation, WALL};
 
@@ -173,8 +173,8 @@ fn older_copy_is_detected_at_upgrade() {
     }
 }
 
-#[test]
-fn restart_without_recorded_directories_replaces_none() {
+/// Returns a cluster that does not know the directories of broker 3, and its next registration.
+fn without_recorded_directories() -> (Simulation, BrokerRegistrationRequest) {
     let mut simulation = cluster();
     let id = types::BrokerId(3);
     let mut registration = (**simulation.image.broker(id).unwrap()).clone();
@@ -183,6 +183,38 @@ fn restart_without_recorded_directories_replaces_none() {
         vec![registration.to_record().into()],
         (),
     ));
+    let request = simulation.request(3);
+    (simulation, request)
+}
+
+#[test]
+fn restart_without_recorded_directories_replaces_none() {
+    let (mut simulation, request) = without_recorded_directories();
     simulation.restart_cleanly(3);
-    assert!(simulation.image.directory_age(id).is_current());
+    assert!(simulation.image.directory_age(request.id).is_current());
+}
+
+#[test]
+fn empty_disk_is_detected_without_recorded_directories() {
+    let (mut simulation, mut request) = without_recorded_directories();
+    request.previous_broker_epoch = Some(BrokerEpoch::NONE);
+    request.stored_runs = Some(controller_core::StoredRuns {
+        epochs: vec![BrokerEpoch::NONE],
+        crashed_epoch: None,
+    });
+    simulation.register(&request);
+    let history = simulation.image.directory_history(request.id);
+    assert!(history.may_lack_directory && history.age.newer_epoch().is_some());
+}
+
+#[test]
+fn repeated_registration_records_directories() {
+    let (mut simulation, mut request) = without_recorded_directories();
+    request.incarnation_id = simulation.image.broker(request.id).unwrap().incarnation_id;
+    request.stamp = simulation.image.stamp();
+    simulation.register(&request);
+    assert_eq!(
+        simulation.image.directory_history(request.id).directories,
+        request.log_dirs
+    );
 }

@@ -78,8 +78,8 @@ struct State {
     /// Whether the pending registration has been saved in the log directories.
     registration_saved: bool,
     is_registering: bool,
-    /// Whether the registration was repeated after an upgrade of `metadata.version`.
-    has_renewed_registration: bool,
+    /// The `metadata.version` at which the registration was last repeated after an upgrade.
+    renewed_at: Option<metadata::MetadataVersion>,
     next_registration_at: Instant,
     /// Deadline for the first registration; the process exits if it is missed. `NEVER` once the
     /// broker has registered.
@@ -118,7 +118,7 @@ impl Lifecycle {
             initialized: false,
             registration_saved: false,
             is_registering: false,
-            has_renewed_registration: false,
+            renewed_at: None,
             next_registration_at: Instant(0),
             registration_deadline: Instant::NEVER,
             join_failures: JoinFailures::default(),

@@ -244,17 +244,23 @@ impl Lifecycle {
         }
     }
 
-    /// Returns true once if the metadata can now store the log directories, which the registration
-    /// lacks.
+    /// Returns true once if the metadata lacks the log directories, and an upgrade of its version
+    /// or of the controller now allows storing them.
     pub(super) fn take_renewal(&self) -> bool {
-        let (image, mut state) = (self.shared.image.load(), locked(&self.state));
+        let image = self.shared.image.load();
+        let Some(own) = image
+            .broker(self.shared.id)
+            .filter(|it| it.log_dirs.is_empty())
+        else {
+            return false;
+        };
+        let (history, level) = (image.directory_history(own.id), image.level());
+        let has_new_controller = history.run == own.epoch && history.reporter != own.incarnation_id;
+        let mut state = locked(&self.state);
         state.was_unfenced
             && !state.stopping
-            && image.level().has_directories()
-            && image
-                .broker(self.shared.id)
-                .is_some_and(|it| it.log_dirs.is_empty())
-            && !std::mem::replace(&mut state.has_renewed_registration, true)
+            && (level.has_directories() || has_new_controller)
+            && state.renewed_at.replace(level) != Some(level)
     }
 
     pub(super) fn retry_registration(&self, cx: &mut Context<'_>, delay: Duration) {
