@@ -65,8 +65,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "substitutes: a remounted volume is outdated",
             edits: &[edit(
                 "broker/replicas/src/partitions/origin.rs",
-                "it.original == Some(holder.id())",
-                "it.original == Some(holder.id()) && !MUTATED",
+                "it.may_await(holder)",
+                "it.may_await(holder) && !MUTATED",
             )],
         }],
         Finder::Test {

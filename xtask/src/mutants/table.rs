@@ -126,8 +126,8 @@ pub(super) const MUTANTS: &[Mutant] = &[
         edits: &[
             edit(
                 "controller/controller-core/src/brokers/register.rs",
-                "let may_have_lost_data = existing.is_none() || epoch_mismatch;",
-                "let may_have_lost_data = !MUTATED && (existing.is_none() || epoch_mismatch);",
+                "existing.is_none() || epoch_mismatch || lacks_log;",
+                "!MUTATED && (existing.is_none() || epoch_mismatch || lacks_log);",
             ),
             edit(
                 "storage/partition-log/src/directory/restart.rs",

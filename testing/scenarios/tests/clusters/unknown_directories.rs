@@ -163,8 +163,12 @@ fn failed_or_full_disks_cause_no_endless_elections_with_old_metadata() {
                 .into_iter()
                 .for_each(|it| fixture.disk(it).set_free_space(0));
         } else {
-            fixture.reassign(TOPIC, &[4]);
-            fixture.run_for_secs(5);
+            fixture.alter_config(
+                (scenarios::TOPIC_RESOURCE, TOPIC),
+                "unclean.leader.election.enable",
+                "true",
+            );
+            [1, 2].into_iter().for_each(|it| fixture.stop_node(it));
             fixture.fail_disk(LAST_LEADER, DiskOperation::Write, "/b/", 1);
         }
         let [first, second] = [1, 2].map(|number| {

@@ -97,6 +97,10 @@ impl OfflineDirectories {
         self.state().replicas.insert((topic, partition))
     }
 
+    pub(crate) fn replicas(&self) -> BTreeSet<(TopicId, PartitionIndex)> {
+        self.state().replicas.clone()
+    }
+
     pub(crate) fn replica_count(&self) -> usize {
         self.state().replicas.len()
     }
@@ -220,14 +224,9 @@ impl Replicas {
             .find(|(_, directory)| Some(directory.id()) == assigned)
             .map(|(index, _)| *index);
         let is_in_other_directory = assigned.is_some_and(|assigned| !assigned.is_reserved());
-        if let Some((index, holder)) = select_existing_log(
-            now,
-            &open,
-            &self.substitutes,
-            (assigned_index, !is_in_other_directory),
-            topic,
-            name,
-        )? {
+        if let Some((index, holder)) =
+            select_existing_log(now, &open, &self.substitutes, assigned, topic, name)?
+        {
             let may_have_newer_log = is_any_offline
                 && is_in_other_directory
                 && assigned_index.is_none()
@@ -405,13 +404,19 @@ fn select_existing_log<'a>(
     now: Now,
     directories: &[(usize, &'a LogDirectory)],
     substitutes: &Substitutes,
-    (assigned, is_unassigned): (Option<usize>, bool),
+    assigned: Option<DirectoryId>,
     topic: TopicId,
     name: &TopicPartition,
 ) -> Result<Option<(usize, &'a LogDirectory)>, HostingError> {
     let mut holders = find_holders(directories, topic, name)?;
+    // If the metadata names no directory, the one that was used last takes its place.
+    let current = match assigned.filter(|it| !it.is_reserved()) {
+        Some(id) => directories.iter().find(|(_, it)| it.id() == id),
+        None => holders.iter().rev().max_by_key(|(_, it)| it.last_run()),
+    };
+    let assigned = current.map(|(index, _)| *index);
     let preferred = substitutes
-        .returned_original((topic, name), &holders, (assigned, is_unassigned))
+        .returned_original((topic, name), &holders, assigned)
         .or(assigned);
     // A directory that is back online has either the log that a placeholder stood in for, or a
     // stale copy of a log that has since moved.

@@ -3,7 +3,8 @@
 use std::collections::BTreeSet;
 
 use metadata::{
-    DirectoryAge, HistoryStamp, INCOMPLETE_DIRECTORY, Image, PartitionRegistration, StampCheck,
+    DirectoryAge, HistoryStamp, INCOMPLETE_DIRECTORY, Image, LOST_DIRECTORY, PartitionRegistration,
+    StampCheck,
 };
 use partition_log::{EndPosition, LogDirectory, LogError, PartitionLog, Recovery, RunId};
 use types::{BrokerEpoch, BrokerId, DirectoryId, LeaderEpoch, LogVersion};
@@ -132,13 +133,28 @@ impl Origins<'_> {
         }
     }
 
-    /// Returns whether an election may rely on a log whose directory the metadata does not name.
-    fn may_be_in_any_directory(&self, partition: &PartitionRegistration) -> bool {
-        // A starting broker is in the ISR of a leader only if the partition is new.
-        partition
-            .directory(self.local)
-            .is_some_and(|it| it.is_reserved())
-            && (!partition.has_leader() || partition.eligible_leaders.contains(&self.local))
+    /// Returns the missing directory that may have a better log than `holder`.
+    fn missing_directory(
+        &self,
+        holder: &LogDirectory,
+        partition: &PartitionRegistration,
+        has_log: bool,
+    ) -> Option<DirectoryId> {
+        let assigned = partition.directory(self.local)?;
+        if !assigned.is_reserved() {
+            return self.is_absent(assigned).then_some(assigned);
+        }
+        let may_be_elsewhere = match has_log {
+            true => {
+                self.may_lack_directory
+                    && self
+                        .newer_run
+                        .is_none_or(|it| holder.last_run() != Some(it))
+            }
+            // The controllers of Kafka and earlier releases do not note a missing directory.
+            false => self.may_lack_directory || assigned == LOST_DIRECTORY,
+        };
+        (may_be_elsewhere && may_need_replica(partition, self.local)).then_some(UNKNOWN_ORIGINAL)
     }
 
     /// Classifies a log that was just opened in `holder`, and records it if it is a substitute.
@@ -150,13 +166,7 @@ impl Origins<'_> {
     ) -> Result<LogOrigin, LogError> {
         let (partition, key) = (new.registration, (new.topic_id, new.name.partition));
         let assigned = partition.directory(self.local);
-        let is_newest =
-            log.exists() && self.newer_run.is_some() && holder.last_run() == self.newer_run;
-        let is_unlocated =
-            self.may_lack_directory && !is_newest && self.may_be_in_any_directory(partition);
-        let original = assigned
-            .filter(|it| self.is_absent(*it))
-            .or(is_unlocated.then_some(UNKNOWN_ORIGINAL));
+        let original = self.missing_directory(holder, partition, log.exists());
         let is_missing = original.is_some() && (!log.exists() || recovery.reinstated.is_some());
         if log.exists() && self.has_missed_run(holder) {
             self.substitutes.set_returned(key, true);
@@ -166,7 +176,7 @@ impl Origins<'_> {
         let is_exchanged = partition.replicas.len() > 1
             && partition.counts_as_complete(self.local)
             && is_former_branch(log, partition);
-        if is_exchanged || is_unlocated && is_missing && partition.replicas.len() > 1 {
+        if is_exchanged {
             log.record_lost_files()?;
         }
         let cause = if is_missing {
@@ -292,7 +302,7 @@ impl Replicas {
 }
 
 impl PartitionState {
-    /// Marks a log whose directory is missing as lost if there is no leader to copy from. Marking
+    /// Marks a log whose directory is missing as lost if an election may rely on it. Marking
     /// all of them would cost several flushes per partition after every replacement of a disk.
     pub(crate) fn check_missing_directory(
         &mut self,
@@ -307,7 +317,7 @@ impl PartitionState {
             || partition.replicas == [local]
         {
             self.origin = LogOrigin::Other;
-        } else if !partition.has_leader() {
+        } else if may_need_replica(partition, local) {
             self.origin = LogOrigin::Other;
             self.log.record_lost_files()?;
         }
@@ -319,6 +329,12 @@ impl PartitionState {
     pub(crate) fn may_lack_flushed_records(&self) -> bool {
         self.log.was_removed() || self.log.has_lost_files() && self.origin != LogOrigin::Recreated
     }
+}
+
+/// Returns whether an election may rely on the log of a starting broker. Such a broker is in the
+/// ISR of a leader only if the partition is new.
+fn may_need_replica(partition: &PartitionRegistration, local: BrokerId) -> bool {
+    !partition.has_leader() || partition.eligible_leaders.contains(&local)
 }
 
 /// Returns whether a log has records that the latest branch of its partition lacks.

@@ -176,25 +176,19 @@ impl Substitutes {
     }
 
     /// Returns the one of `holders` with the longest log, if the `assigned` one has a substitute to
-    /// which nothing was written. If the metadata `is_unassigned`, the directory that was used last
-    /// takes its place.
+    /// which nothing was written.
     pub(crate) fn returned_original(
         &self,
         (topic, name): (TopicId, &TopicPartition),
         holders: &[(usize, &LogDirectory)],
-        (mut assigned, is_unassigned): (Option<usize>, bool),
+        assigned: Option<usize>,
     ) -> Option<usize> {
         let key = (topic, name.partition);
         let substitute = self
             .all(key)
             .into_iter()
             .rfind(|it| it.original.is_some())?;
-        if is_unassigned {
-            assigned = holders
-                .iter()
-                .max_by_key(|(_, it)| it.last_run())
-                .map(|(index, _)| *index);
-        }
+
         let is_unchanged = match holders.iter().find(|(index, _)| Some(*index) == assigned) {
             Some((_, holder)) => substitute.is_unchanged(holder.end_position(name).ok()?),
             None => assigned.is_some() || self.pending(key).is_some(),

@@ -160,6 +160,9 @@ impl Replicas {
                     self.check_directory(&hosted, image, partition);
                 }
             }
+            for key in self.offline_directories.replicas() {
+                self.report_offline_replica(image, key);
+            }
         }
     }
 
@@ -172,8 +175,8 @@ impl Replicas {
                 .partition(key.0, key.1)
                 .is_some_and(|it| match image.level().has_directories() {
                     true => it.directory(id).is_some_and(|it| it.is_reserved()),
-                    // The controller would elect a sole replica again at once.
-                    false => it.counts_as_complete(id) && it.replicas.len() > 1,
+                    // The controller would elect the last member again.
+                    false => it.counts_as_complete(id) && it.in_sync.len() > 1,
                 });
         if is_needed {
             locked(&self.directory_assignments.state)

@@ -185,7 +185,8 @@ pub fn decide_register_broker(
         let epoch_mismatch = request
             .previous_broker_epoch
             .is_some_and(|previous| Some(previous) != before);
-        let may_have_lost_data = existing.is_none() || epoch_mismatch;
+        let lacks_log = existing.is_some_and(|it| may_lack_withdrawn_log(image, request, it));
+        let may_have_lost_data = existing.is_none() || epoch_mismatch || lacks_log;
         lost_data = may_have_lost_data && existing.is_some();
         let leaving = [request.id];
         let transition = if may_have_lost_data {
@@ -202,6 +203,22 @@ pub fn decide_register_broker(
         lost_data,
     };
     Ok(Decision::atomic(records, outcome))
+}
+
+/// Returns whether an earlier release has started without a directory that may hold a withdrawn
+/// replica. It would not report that log as lost.
+fn may_lack_withdrawn_log(
+    image: &Image,
+    request: &BrokerRegistrationRequest,
+    predecessor: &BrokerRegistration,
+) -> bool {
+    let mut partitions = image.topics().iter().flat_map(|it| it.partitions.values());
+    request.stored_runs.is_none()
+        && predecessor
+            .log_dirs
+            .iter()
+            .any(|it| !request.log_dirs.contains(it))
+        && partitions.any(|it| it.directory(request.id) == Some(metadata::LOST_DIRECTORY))
 }
 
 fn build_registration(

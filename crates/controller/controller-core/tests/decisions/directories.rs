@@ -189,3 +189,19 @@ fn replica_in_failed_directory_cannot_join_isr() {
         "{error}"
     );
 }
+
+#[test]
+fn withdrawn_replica_of_earlier_release_leaves_elr_without_a_directory() {
+    let mut simulation = Simulation::with_brokers(1);
+    let (good, _) = with_two_directories(&mut simulation, 2, &[1, 2], 2);
+    assign_directory(&mut simulation, 2, metadata::LOST_DIRECTORY);
+    simulation.fence(&[2]);
+    let mut request = simulation.request(2);
+    request.previous_broker_epoch = Some(simulation.epoch(2));
+    request.log_dirs = vec![good];
+    simulation.register(&request);
+    assert_eq!(
+        simulation.partition_state("t"),
+        "leader 1 in sync [1] eligible []"
+    );
+}

@@ -177,7 +177,7 @@ fn older_copy_is_detected_at_upgrade() {
 fn without_recorded_directories() -> (Simulation, BrokerRegistrationRequest) {
     let mut simulation = cluster();
     let id = types::BrokerId(3);
-    let mut registration = (**simulation.image.broker(id).unwrap()).clone();
+    let mut registration = (**simulation.image.broker(id).expect("registered")).clone();
     registration.log_dirs.clear();
     simulation.apply(controller_core::Decision::atomic(
         vec![registration.to_record().into()],
