@@ -403,12 +403,12 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             edits: &[edit(
                 "broker/replicas/src/partitions/origin.rs",
                 "may_lack_directory: history.may_lack_directory,",
-                "may_lack_directory: false,",
+                "may_lack_directory: history.may_lack_directory && !MUTATED,",
             )],
         }],
         Finder::Test {
             target: "clusters",
-            name: "withdrawn_replica_without_its_directory",
+            name: "imported_leader_without_a_directory",
         },
     ),
     (
@@ -417,12 +417,40 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             edits: &[edit(
                 "broker/replicas/src/reports/directory_assignments.rs",
                 " || *directory == INCOMPLETE_DIRECTORY",
-                "",
+                " || *directory == INCOMPLETE_DIRECTORY && !MUTATED",
             )],
         }],
         Finder::Test {
             target: "clusters",
             name: "new_replica_that_finds_a_disk_failure",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "lost state: an idle log does not notice removed files",
+            edits: &[edit(
+                "broker/replicas/src/disks/checkpoints.rs",
+                "it.finds_loss().unwrap_or(true)",
+                "it.finds_loss().unwrap_or(true) && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "idle_replicas_replace_removed_files",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "lost state: only checkpoints show that a log had records",
+            edits: &[edit(
+                "storage/partition-log/src/directory/expected_ends.rs",
+                "i64::from(is_recent)",
+                "i64::from(is_recent && !MUTATED)",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "log_that_no_checkpoint_covers",
         },
     ),
 ];

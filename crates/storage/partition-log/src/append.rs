@@ -198,6 +198,9 @@ impl PartitionLog {
             }
             rest = group.1;
         }
+        if before == Offset::ZERO {
+            self.list_as_recent();
+        }
         appended.rolled = segments_before > 0 && self.segments.len() > segments_before;
         self.flush_state
             .oldest_unflushed_at
@@ -388,10 +391,8 @@ impl PartitionLog {
         if self.segments.is_empty() {
             // Most of a broker's logs may never have a second segment.
             self.segments.reserve_exact(1);
-            if let Some(id) = self.topic_id.filter(|_| !self.files.is_metadata_log()) {
-                self.files
-                    .environment
-                    .add_recent_log(&self.files.partition, id)?;
+            if base > Offset::ZERO {
+                self.list_as_recent();
             }
         }
         self.segments.push(Segment::new(base, now.wall));

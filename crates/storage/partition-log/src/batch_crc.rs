@@ -12,12 +12,15 @@ impl PartitionLog {
     /// Verifies a read of `bytes` from `offset`: the checksum of its first batch, and the offsets
     /// and leader epochs of all, which no checksum covers. Fails with [`LogError::Corrupt`].
     pub fn verify_read(&mut self, offset: Offset, bytes: u64) -> Result<(), LogError> {
-        let (epochs, mut verified) = (self.epochs()?.clone(), 0);
-        self.for_each_header(offset, self.log_end, |load_batch, header| {
+        let (epochs, log_end, mut verified) = (self.epochs()?.clone(), self.log_end, 0);
+        self.for_each_header(offset, Offset::MAX, |load_batch, header| {
             let corrupt = |reason| LogError::Corrupt {
                 offsets: header.base_offset..header.next_offset(),
                 reason,
             };
+            if header.next_offset() > log_end {
+                return Err(corrupt(format!("the log ends before offset {log_end}")));
+            }
             if verified == 0 {
                 load_batch()?
                     .verify_crc()

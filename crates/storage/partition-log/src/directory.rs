@@ -413,14 +413,11 @@ impl LogDirectory {
         now: Now,
     ) -> Result<(PartitionLog, Recovery), LogError> {
         let mut expected = expected.into();
-        expected.end_min = expected.end_min.max(self.take_expected_end(partition));
+        expected.end_min = expected
+            .end_min
+            .max(self.take_expected_end(partition, expected.topic_id));
         let found_id = self.topic_id_of(partition)?;
-        let is_recent = expected
-            .topic_id
-            .is_some_and(|id| self.environment.recent_logs.take(partition, id));
-        if is_recent && (!self.has_log(partition) || self.has_placeholder(partition)) {
-            expected.end_min = expected.end_min.max(Offset(1));
-        }
+
         let mut had_other_topic = false;
         let (mut stored_id, mut reinstated) = (found_id, None);
         if let Some(topic_id) = expected.topic_id.filter(|id| found_id != Some(*id)) {
@@ -459,18 +456,6 @@ impl LogDirectory {
             recovery.missing_offsets = None;
         }
         Ok((log, recovery))
-    }
-
-    /// Returns the end that this directory's checkpoints have for a log that is about to be opened.
-    pub fn take_expected_end(&self, partition: &TopicPartition) -> Offset {
-        self.expected_ends.take(partition)
-    }
-
-    /// Discards the log end offsets that were read from the checkpoints at startup to detect lost
-    /// records, except those of the logs that `may_be_opened`. The others belong to deleted topics.
-    pub fn forget_expected_ends(&self, may_be_opened: impl Fn(&TopicPartition) -> bool) {
-        self.expected_ends.retain(may_be_opened);
-        self.environment.recent_logs.forget_expected();
     }
 
     /// Like [`LogDirectory::open_log`], but for the metadata log. The controller closes this log

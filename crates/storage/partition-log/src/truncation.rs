@@ -286,6 +286,9 @@ impl PartitionLog {
     }
 
     fn lower_recovery_point(&mut self, offset: Offset) -> Result<(), LogError> {
+        if offset == Offset::ZERO && self.log_end > offset {
+            self.unlist_as_recent();
+        }
         self.files
             .environment
             .lower_recovery_point(&self.files.partition, offset)?;

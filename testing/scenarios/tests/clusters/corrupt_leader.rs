@@ -125,7 +125,7 @@ fn corrupt_record_or_epoch_is_repaired_from_old_segments_without_scrub() {
 
 #[test]
 fn corrupt_header_within_a_response_is_repaired_without_scrub() {
-    for byte in [BASE_OFFSET_BYTE, LEADER_EPOCH_BYTE] {
+    for byte in [BASE_OFFSET_BYTE, BASE_OFFSET_BYTE - 1, LEADER_EPOCH_BYTE] {
         let mut fixture = fixture_with_segments(
             &[1, 2, 3],
             &[("cleanup.policy", "delete"), ("segment.ms", "3600000")],

@@ -195,3 +195,22 @@ fn log_accepts_writes_after_its_removed_records_are_deleted() {
     fixture.wait_until("a write", |it| try_put(it, "g", Some("1")) == 0);
     assert_replicas_serve(&fixture, &["g"]);
 }
+
+#[test]
+fn all_logs_of_a_large_directory_are_checked_in_turn() {
+    let mut fixture = start_partition_in(Layout::Combined(1), "", &[1], &[]);
+    fixture.create_assigned_topic("many", &[&[1][..]; 3], &[("internal.segment.bytes", "100")]);
+    fixture.run_for_secs(1);
+    for index in (0..3).flat_map(|it| [it; 1000]) {
+        let request = scenarios::produce_request("many", index, fixture.batch(None, None));
+        assert_eq!(fixture.produce_to(0, &request).error_code, 0);
+    }
+    fixture.run_for_secs(10);
+    let paths = [0, 1, 2].map(|it| format!("/data/many-{it}/{:020}.log", 500));
+    paths
+        .iter()
+        .for_each(|it| fixture.disk(0).remove_file(it.as_ref()).unwrap());
+    fixture.run_for_secs(11);
+    // An empty file takes the place of a missing one.
+    assert!(paths.iter().all(|it| fixture.disk(0).exists(it.as_ref())));
+}

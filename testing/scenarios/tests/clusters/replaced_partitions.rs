@@ -499,7 +499,7 @@ fn followers_correct_too_high_epoch_in_checkpoint_of_leader() {
 
 #[test]
 fn log_that_no_checkpoint_covers_is_missed_after_kill() {
-    for setup in setups() {
+    for (setup, is_removed) in setups().zip([true, false, false, true]) {
         let fixture = &mut start_ledger(
             1,
             setup,
@@ -507,10 +507,13 @@ fn log_that_no_checkpoint_covers_is_missed_after_kill() {
         );
         [1, 2].into_iter().for_each(|it| fixture.stop_node(it));
         fixture.cluster.crash(3, Crash::Process);
-        fixture
-            .disk(3)
-            .remove_dir_all(format!("/data/{TOPIC}-0").as_ref())
-            .unwrap();
+        let (disk, log) = (fixture.disk(3), format!("/data/{TOPIC}-0"));
+        match is_removed {
+            true => disk.remove_dir_all(log.as_ref()).unwrap(),
+            false => disk
+                .write_atomically(format!("{log}/{:020}.log", 0).as_ref(), b"")
+                .unwrap(),
+        }
         assert_recovers_with(fixture, &[0]);
     }
 }

@@ -9,7 +9,7 @@ use std::io;
 use std::sync::{Arc, OnceLock};
 
 use environment::{File, Job, Output};
-use partition_log::{CheckpointJob, LogError, SegmentCheck};
+use partition_log::{CheckpointJob, LogError, PartitionLog, SegmentCheck};
 
 use crate::disks::jobs::DiskJob;
 use crate::partitions::PartitionState;
@@ -17,8 +17,32 @@ use crate::runtime::context::{Context, Effects};
 use crate::runtime::deadlines::{Task, TimerEvent};
 use crate::{PartitionKey, Replicas};
 
-/// The average number of segment files that the broker checks with each checkpoint, at most.
+/// The number of segment files after which a job checks no further log.
 const CHECKED_FILES_MAX: usize = 2000;
+
+/// The logs whose files the next job of a directory checks.
+#[derive(Default)]
+struct Selection {
+    /// The last log that this job or the previous one has taken.
+    last: Option<PartitionKey>,
+    checks: Vec<(PartitionKey, SegmentCheck)>,
+    file_count: usize,
+}
+
+impl Selection {
+    fn is_full(&self) -> bool {
+        self.file_count >= CHECKED_FILES_MAX
+    }
+
+    /// Takes a log if it is its turn. Call this in the order of the keys.
+    fn offer(&mut self, key: PartitionKey, log: &PartitionLog) {
+        if Some(key) > self.last && !self.is_full() && log.segment_count() > 0 {
+            self.last = Some(key);
+            self.file_count += log.segment_count();
+            self.checks.push((key, log.segment_check()));
+        }
+    }
+}
 
 /// The periodic job of one log directory.
 #[derive(Debug)]
@@ -59,12 +83,8 @@ impl Job for DirectoryJob {
 impl Replicas {
     /// Starts a checkpoint in each log directory that has none in flight.
     pub fn checkpoint(&self, cx: &mut Context<'_>) {
-        let (all, round) = (
-            self.partitions.all(),
-            self.disk_jobs.next_checkpoint_round(),
-        );
-        let mut checks = BTreeMap::<usize, Vec<_>>::new();
-        for hosted in &all {
+        let mut selections = BTreeMap::new();
+        for hosted in self.partitions.all() {
             // If the partition's lock is held by a slow disk operation, the checkpoint keeps the
             // previously recorded high watermark.
             let Some(mut state) = hosted.lock_unless_stalled() else {
@@ -72,17 +92,15 @@ impl Replicas {
             };
             state.record_high_watermark();
             hosted.record_size(state.log.size_bytes());
-            // Each log has the same share of the checks.
-            let period = (all.len() * state.log.segment_count()).div_ceil(CHECKED_FILES_MAX);
-            if period > 0 && (round + hosted.serial).is_multiple_of(period as u64) {
-                let key = (hosted.topic_id, hosted.name.partition);
-                checks
-                    .entry(hosted.directory())
-                    .or_default()
-                    .push((key, state.log.segment_check()));
-            }
+            selections
+                .entry(hosted.directory())
+                .or_insert_with_key(|index| Selection {
+                    last: self.disk_jobs.last_checked_log(*index),
+                    ..Selection::default()
+                })
+                .offer((hosted.topic_id, hosted.name.partition), &state.log);
             if let Err(error) = state.log.release_unused_space() {
-                cx.effects.note_disk_failure(hosted, &error);
+                cx.effects.note_disk_failure(&hosted, &error);
             }
         }
         let in_flight = self.disk_jobs.directories_checkpointing();
@@ -93,9 +111,14 @@ impl Replicas {
         for (index, checkpoint) in started {
             match checkpoint {
                 Ok(checkpoint) => {
+                    let selection = selections.remove(&index).unwrap_or_default();
+                    self.disk_jobs.set_last_checked_log(
+                        index,
+                        selection.last.filter(|_| selection.is_full()),
+                    );
                     let checkpoint = Arc::new(DirectoryJob {
                         checkpoint,
-                        checks: checks.remove(&index).unwrap_or_default(),
+                        checks: selection.checks,
                         incomplete_logs: OnceLock::new(),
                     });
                     let disk_job = DiskJob::Checkpoint(index, Arc::clone(&checkpoint));

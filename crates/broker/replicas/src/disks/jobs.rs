@@ -12,7 +12,6 @@ use partition_log::{Cleaning, LogMove, Repair, ScrubJob, TailCopy};
 use replica_core::Durability;
 use types::{Instant, Offset};
 
-use crate::Replicas;
 use crate::disks::checkpoints::DirectoryJob;
 use crate::locked;
 use crate::partitions::HostedPartition;
@@ -20,6 +19,7 @@ use crate::runtime::context::Context;
 use crate::runtime::deadlines::TimerEvent;
 use crate::runtime::shared::ImageView;
 use crate::runtime::sync::Mutex;
+use crate::{PartitionKey, Replicas};
 
 /// The purpose of a disk job.
 pub enum DiskJob {
@@ -92,7 +92,8 @@ pub(crate) struct DiskJobs {
 #[derive(Debug, Default)]
 struct State {
     last_job_id: u64,
-    checkpoint_round: u64,
+    /// The log after which the next checkpoint of each directory continues to check files.
+    last_checked_log: BTreeMap<usize, Option<PartitionKey>>,
     /// Each job with its start time.
     in_flight: BTreeMap<JobId, (Instant, DiskJob)>,
     /// When a job last ended in each log directory.
@@ -114,10 +115,12 @@ impl DiskJobs {
         JobId(state.last_job_id)
     }
 
-    pub(crate) fn next_checkpoint_round(&self) -> u64 {
-        let mut state = locked(&self.state);
-        state.checkpoint_round += 1;
-        state.checkpoint_round
+    pub(super) fn last_checked_log(&self, directory: usize) -> Option<PartitionKey> {
+        *locked(&self.state).last_checked_log.get(&directory)?
+    }
+
+    pub(super) fn set_last_checked_log(&self, directory: usize, log: Option<PartitionKey>) {
+        locked(&self.state).last_checked_log.insert(directory, log);
     }
 
     /// Returns the directories that have a checkpoint in flight.

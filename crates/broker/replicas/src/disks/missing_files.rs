@@ -84,7 +84,7 @@ impl Replicas {
                         name: "segment files are missing", partition = %hosted.name,
                         from = %offsets.start, up_to = %offsets.end,
                         "the files of these offsets have disappeared: copying them from another \
-                         replica, if one has them"
+                         replica, if one has them. If you put them back, restart this broker"
                     );
                 }
             }

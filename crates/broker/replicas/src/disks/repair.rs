@@ -114,8 +114,12 @@ impl Replicas {
             .shared
             .broker_target(&image, leader, LANE_REPAIR, FETCH_TIMEOUT)
         {
-            self.calls
-                .send(cx, to, repair_request(key, offset), |_, _, _| {});
+            // The leader must verify as much as the rejected fetch may have had.
+            let mut request = repair_request(key, offset);
+            request.max_bytes =
+                i32::try_from(self.shared.config.replica.fetch_bytes_max).unwrap_or(i32::MAX);
+            request.topics[0].partitions[0].partition_max_bytes = request.max_bytes;
+            self.calls.send(cx, to, request, |_, _, _| {});
         }
     }
 

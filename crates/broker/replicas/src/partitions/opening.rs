@@ -259,7 +259,7 @@ fn open_log(
                 || !it.has_missed_run([directory].into_iter())
         })
         .filter(|it| !it.has_other_topic(name, new.topic_id).unwrap_or(false))
-        .map(|it| it.take_expected_end(name));
+        .map(|it| it.take_expected_end(name, Some(new.topic_id)));
     let expected = ExpectedLog {
         topic_id: Some(new.topic_id),
         end_min: ends.max().unwrap_or_default(),

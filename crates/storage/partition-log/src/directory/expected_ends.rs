@@ -3,10 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use fail_stop::{Mutex, MutexGuard};
-use types::{Offset, TopicPartition};
+use types::{Offset, TopicId, TopicPartition};
 
 use super::strays::STATE_FILE;
-use super::{ListedDirectory, Restart, is_listed};
+use super::{ListedDirectory, LogDirectory, Restart, is_listed};
 use crate::environment::DirectoryState;
 use crate::names::DirectoryKind;
 
@@ -66,6 +66,7 @@ impl ExpectedEndOffsets {
         let logs = BTreeSet::from_iter(of_kind(DirectoryKind::Log).map(|it| &it.partition));
         for partition in renamed.difference(&logs) {
             self.take(partition);
+            environment.recent_logs.take(partition);
             environment.forget_log(partition);
         }
     }
@@ -76,5 +77,30 @@ impl ExpectedEndOffsets {
 
     fn lock(&self) -> MutexGuard<'_, BTreeMap<TopicPartition, Offset>> {
         self.0.lock()
+    }
+}
+
+impl LogDirectory {
+    /// Returns the end that this directory has recorded for a log that is about to be opened.
+    pub fn take_expected_end(
+        &self,
+        partition: &TopicPartition,
+        topic_id: Option<TopicId>,
+    ) -> Offset {
+        let is_recent = self
+            .environment
+            .recent_logs
+            .take(partition)
+            .is_some_and(|it| Some(it) == topic_id);
+        self.expected_ends
+            .take(partition)
+            .max(Offset(i64::from(is_recent)))
+    }
+
+    /// Discards the log end offsets that were read from the checkpoints at startup to detect lost
+    /// records, except those of the logs that `may_be_opened`. The others belong to deleted topics.
+    pub fn forget_expected_ends(&self, may_be_opened: impl Fn(&TopicPartition) -> bool) {
+        self.expected_ends.retain(may_be_opened);
+        self.environment.recent_logs.forget_expected();
     }
 }

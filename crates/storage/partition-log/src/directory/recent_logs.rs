@@ -16,6 +16,7 @@ use super::{Restart, read_if_present};
 use crate::environment::DirectoryState;
 use crate::error::{IoContext as _, LogError, allow_shortage};
 use crate::files::allow_missing;
+use crate::log::PartitionLog;
 
 const RECENT_LOGS_FILE: &str = ".highwater-recent-logs";
 
@@ -55,9 +56,9 @@ impl RecentLogs {
         })
     }
 
-    /// Returns, only once, whether the previous run has listed a log.
-    pub(super) fn take(&self, partition: &TopicPartition, id: TopicId) -> bool {
-        self.expected.lock().remove(partition) == Some(id)
+    /// Removes a partition's entry of the previous run, and returns its topic ID.
+    pub(super) fn take(&self, partition: &TopicPartition) -> Option<TopicId> {
+        self.expected.lock().remove(partition)
     }
 
     /// Forgets the entries of the previous run, once the logs that they describe are open.
@@ -66,18 +67,34 @@ impl RecentLogs {
     }
 }
 
-impl DirectoryState {
-    /// Lists a log that has just created its first segment.
-    pub(crate) fn add_recent_log(&self, log: &TopicPartition, id: TopicId) -> Result<(), LogError> {
-        let bytes = &mut self.recent_logs.file.lock().bytes;
-        let start = bytes.len();
-        bytes.extend(format!("{} {} {id}\n", log.topic, log.partition).bytes());
-        self.change_recent_logs(|disk, path| {
-            disk.open(path, OpenMode::Create)?
-                .write_all_at(&[&bytes[start..]], start as u64)
-        })
+impl PartitionLog {
+    /// Lists a log whose end offset has just risen above 0.
+    pub(crate) fn list_as_recent(&self) {
+        self.append_recent_entry(self.topic_id.unwrap_or_default());
     }
 
+    /// Cancels the entry of a log that is about to be emptied.
+    pub(crate) fn unlist_as_recent(&self) {
+        self.append_recent_entry(TopicId::ZERO);
+    }
+
+    /// The log is correct without the entry, so the next checkpoint is left to report an error.
+    fn append_recent_entry(&self, id: TopicId) {
+        if self.files.is_metadata_log() {
+            return;
+        }
+        let (environment, log) = (&self.files.environment, self.partition());
+        let bytes = &mut environment.recent_logs.file.lock().bytes;
+        let start = bytes.len();
+        bytes.extend(format!("{} {} {id}\n", log.topic, log.partition).bytes());
+        let _ = environment.change_recent_logs(|disk, path| {
+            disk.open(path, OpenMode::Create)?
+                .write_all_at(&[&bytes[start..]], start as u64)
+        });
+    }
+}
+
+impl DirectoryState {
     /// Drops the entries that preceded the checkpoint that has just been written.
     pub(crate) fn trim_recent_logs(&self) -> Result<(), LogError> {
         if !self.recent_logs.expected.lock().is_empty() {
