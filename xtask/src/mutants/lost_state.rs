@@ -453,4 +453,21 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "log_that_no_checkpoint_covers",
         },
     ),
+    (
+        &[Mutant {
+            name: "lost state: all removed logs are replaced before other work",
+            edits: &[edit(
+                "broker/broker/src/broker.rs",
+                "if let Some((topic, partition)) = incomplete_logs.pop() {",
+                "while MUTATED && let Some((t, p)) = incomplete_logs.pop() { \
+                 self.background.defer(cx, move |it, cx| \
+                 it.replicas.isolate_missing_files(cx, t, p)); } \
+                 if let Some((topic, partition)) = incomplete_logs.pop() {",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "many_removed_logs_do_not_delay",
+        },
+    ),
 ];

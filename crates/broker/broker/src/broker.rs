@@ -271,9 +271,12 @@ impl Broker {
                     broker.replicas.on_corruption(cx, &partition);
                 });
             }
-            for (topic, partition) in effects.missing_files {
+            // One log at a time, so that metadata updates run in between.
+            let mut incomplete_logs = effects.missing_files;
+            if let Some((topic, partition)) = incomplete_logs.pop() {
                 self.background.defer(cx, move |broker, cx| {
                     broker.replicas.isolate_missing_files(cx, topic, partition);
+                    cx.effects.missing_files.extend(incomplete_logs);
                 });
             }
             for loss in effects.losses {

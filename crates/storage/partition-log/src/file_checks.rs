@@ -5,6 +5,7 @@
 
 use std::collections::BTreeMap;
 use std::io;
+use std::ops::Range;
 use std::time::Duration;
 
 use types::{Instant, Offset};
@@ -36,6 +37,13 @@ pub struct SegmentCheck {
 }
 
 impl SegmentCheck {
+    /// Limits the check to the segments with these indexes.
+    #[must_use]
+    pub fn limited_to(mut self, indexes: Range<usize>) -> Self {
+        self.sizes = self.sizes[indexes].to_vec();
+        self
+    }
+
     /// Returns whether a file is missing or too short (blocking). That includes a segment that the
     /// log has deleted since.
     pub fn finds_loss(&self) -> io::Result<bool> {

@@ -1,7 +1,9 @@
 //! Files that are removed by hand damage one replica, and never make another delete its records.
 
+use std::time::Duration;
+
 use environment::Disk as _;
-use environment_sim::Crash;
+use environment_sim::{Crash, DiskDelay};
 use protocol::ErrorCode;
 use scenarios::{Fixture, Layout, TOPIC_RESOURCE, member_index, seeds, sized_fetch_request};
 
@@ -210,7 +212,42 @@ fn all_logs_of_a_large_directory_are_checked_in_turn() {
     paths
         .iter()
         .for_each(|it| fixture.disk(0).remove_file(it.as_ref()).unwrap());
-    fixture.run_for_secs(11);
+    fixture.run_for_secs(16);
     // An empty file takes the place of a missing one.
     assert!(paths.iter().all(|it| fixture.disk(0).exists(it.as_ref())));
+}
+
+#[test]
+fn many_removed_logs_do_not_delay_metadata_updates() {
+    let mut fixture = start_partition_in(Layout::Combined(1), "", &[1], &[]);
+    fixture.create_assigned_topic("many", &[&[1][..]; 100], &[]);
+    fixture.run_for_secs(1);
+    for index in 0..100 {
+        let request = scenarios::produce_request("many", index, fixture.batch(None, None));
+        assert_eq!(fixture.produce_to(0, &request).error_code, 0);
+    }
+    fixture.run_for_secs(10);
+    let (disk, paths) = (
+        fixture.disk(0),
+        Vec::from_iter((0..100).map(|it| format!("/data/many-{it}"))),
+    );
+    paths
+        .iter()
+        .for_each(|it| disk.remove_dir_all(it.as_ref()).unwrap());
+    disk.set_delay(DiskDelay {
+        operation: Duration::from_millis(2),
+        ..DiskDelay::default()
+    });
+    let replaced = || {
+        paths
+            .iter()
+            .filter(|it| disk.directory_version(it.as_ref()).is_some())
+            .count()
+    };
+    fixture.wait_until("the first replacement", |_| replaced() > 0);
+    fixture.create_assigned_topic("new", &[&[1]], &[]);
+    fixture.wait_until("the new replica", |it| {
+        it.broker(0).replica_views().len() > 101
+    });
+    assert!(replaced() < 100);
 }

@@ -9,45 +9,20 @@ use std::io;
 use std::sync::{Arc, OnceLock};
 
 use environment::{File, Job, Output};
-use partition_log::{CheckpointJob, LogError, PartitionLog, SegmentCheck};
+use partition_log::{CheckpointJob, LogError, SegmentCheck};
 
+use crate::disks::file_sweep::FileSweep;
 use crate::disks::jobs::DiskJob;
 use crate::partitions::PartitionState;
 use crate::runtime::context::{Context, Effects};
 use crate::runtime::deadlines::{Task, TimerEvent};
 use crate::{PartitionKey, Replicas};
 
-/// The number of segment files after which a job checks no further log.
-const CHECKED_FILES_MAX: usize = 2000;
-
-/// The logs whose files the next job of a directory checks.
-#[derive(Default)]
-struct Selection {
-    /// The last log that this job or the previous one has taken.
-    last: Option<PartitionKey>,
-    checks: Vec<(PartitionKey, SegmentCheck)>,
-    file_count: usize,
-}
-
-impl Selection {
-    fn is_full(&self) -> bool {
-        self.file_count >= CHECKED_FILES_MAX
-    }
-
-    /// Takes a log if it is its turn. Call this in the order of the keys.
-    fn offer(&mut self, key: PartitionKey, log: &PartitionLog) {
-        if Some(key) > self.last && !self.is_full() && log.segment_count() > 0 {
-            self.last = Some(key);
-            self.file_count += log.segment_count();
-            self.checks.push((key, log.segment_check()));
-        }
-    }
-}
-
 /// The periodic job of one log directory.
 #[derive(Debug)]
 pub struct DirectoryJob {
     checkpoint: CheckpointJob,
+    pub(super) sweep: FileSweep,
     checks: Vec<(PartitionKey, SegmentCheck)>,
     incomplete_logs: OnceLock<Vec<PartitionKey>>,
 }
@@ -83,7 +58,8 @@ impl Job for DirectoryJob {
 impl Replicas {
     /// Starts a checkpoint in each log directory that has none in flight.
     pub fn checkpoint(&self, cx: &mut Context<'_>) {
-        let mut selections = BTreeMap::new();
+        let mut sweeps = self.disk_jobs.file_sweeps();
+        let mut checks = BTreeMap::<_, Vec<_>>::new();
         for hosted in self.partitions.all() {
             // If the partition's lock is held by a slow disk operation, the checkpoint keeps the
             // previously recorded high watermark.
@@ -92,13 +68,17 @@ impl Replicas {
             };
             state.record_high_watermark();
             hosted.record_size(state.log.size_bytes());
-            selections
-                .entry(hosted.directory())
-                .or_insert_with_key(|index| Selection {
-                    last: self.disk_jobs.last_checked_log(*index),
-                    ..Selection::default()
-                })
-                .offer((hosted.topic_id, hosted.name.partition), &state.log);
+            let (index, key) = (hosted.directory(), (hosted.topic_id, hosted.name.partition));
+            if let Some(segments) = sweeps
+                .entry(index)
+                .or_default()
+                .take(key, state.log.segment_count())
+            {
+                checks
+                    .entry(index)
+                    .or_default()
+                    .push((key, state.log.segment_check().limited_to(segments)));
+            }
             if let Err(error) = state.log.release_unused_space() {
                 cx.effects.note_disk_failure(&hosted, &error);
             }
@@ -111,14 +91,10 @@ impl Replicas {
         for (index, checkpoint) in started {
             match checkpoint {
                 Ok(checkpoint) => {
-                    let selection = selections.remove(&index).unwrap_or_default();
-                    self.disk_jobs.set_last_checked_log(
-                        index,
-                        selection.last.filter(|_| selection.is_full()),
-                    );
                     let checkpoint = Arc::new(DirectoryJob {
                         checkpoint,
-                        checks: selection.checks,
+                        sweep: sweeps.remove(&index).unwrap_or_default(),
+                        checks: checks.remove(&index).unwrap_or_default(),
                         incomplete_logs: OnceLock::new(),
                     });
                     let disk_job = DiskJob::Checkpoint(index, Arc::clone(&checkpoint));

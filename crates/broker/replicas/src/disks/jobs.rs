@@ -12,14 +12,15 @@ use partition_log::{Cleaning, LogMove, Repair, ScrubJob, TailCopy};
 use replica_core::Durability;
 use types::{Instant, Offset};
 
+use crate::Replicas;
 use crate::disks::checkpoints::DirectoryJob;
+use crate::disks::file_sweep::FileSweep;
 use crate::locked;
 use crate::partitions::HostedPartition;
 use crate::runtime::context::Context;
 use crate::runtime::deadlines::TimerEvent;
 use crate::runtime::shared::ImageView;
 use crate::runtime::sync::Mutex;
-use crate::{PartitionKey, Replicas};
 
 /// The purpose of a disk job.
 pub enum DiskJob {
@@ -92,8 +93,8 @@ pub(crate) struct DiskJobs {
 #[derive(Debug, Default)]
 struct State {
     last_job_id: u64,
-    /// The log after which the next checkpoint of each directory continues to check files.
-    last_checked_log: BTreeMap<usize, Option<PartitionKey>>,
+    /// Where the next checkpoint of each log directory continues to check files.
+    file_sweeps: BTreeMap<usize, FileSweep>,
     /// Each job with its start time.
     in_flight: BTreeMap<JobId, (Instant, DiskJob)>,
     /// When a job last ended in each log directory.
@@ -115,12 +116,8 @@ impl DiskJobs {
         JobId(state.last_job_id)
     }
 
-    pub(super) fn last_checked_log(&self, directory: usize) -> Option<PartitionKey> {
-        *locked(&self.state).last_checked_log.get(&directory)?
-    }
-
-    pub(super) fn set_last_checked_log(&self, directory: usize, log: Option<PartitionKey>) {
-        locked(&self.state).last_checked_log.insert(directory, log);
+    pub(super) fn file_sweeps(&self) -> BTreeMap<usize, FileSweep> {
+        locked(&self.state).file_sweeps.clone()
     }
 
     /// Returns the directories that have a checkpoint in flight.
@@ -231,6 +228,11 @@ impl Replicas {
             state
                 .last_flush_time
                 .insert(disk_job.directory(), now.since(started_at));
+        }
+        if let DiskJob::Checkpoint(index, job) = &disk_job {
+            state
+                .file_sweeps
+                .insert(*index, job.sweep.finish(now.since(started_at)));
         }
         state.last_completion.insert(disk_job.directory(), now);
         Some(disk_job)
