@@ -10,7 +10,7 @@ use crate::ledger::{
     OLD_METADATA, REPLICAS, Setup, assert_recovers_with, leader, read_all, recover, setups,
     start_ledger, try_write, write,
 };
-use crate::volumes::{move_log, start_on, use_directories};
+use crate::volumes::{copy_log, move_log, start_on, use_directories};
 
 const LAST_LEADER: usize = 3;
 
@@ -264,6 +264,23 @@ fn new_replica_that_finds_a_disk_failure_does_not_lead() {
     let led = (0..4).filter(|it| fixture.partition("new", *it).leader == broker_id(LAST_LEADER));
     assert!(hosted < 4);
     assert_eq!(led.count(), hosted);
+}
+
+#[test]
+fn identical_log_on_returned_volume_ends_the_wait_with_old_metadata() {
+    let fixture = &mut start_ledger(1, OLD_METADATA, "");
+    for directories in ["/data,/b,/c", "/b,/c", "/data,/c", "/data,/b,/c"] {
+        stop_replicas(fixture);
+        for member in REPLICAS {
+            if directories == "/b,/c" {
+                copy_log(fixture, member, "/data", "/b");
+            }
+            use_directories(fixture, member, directories);
+        }
+        fixture.start_nodes();
+        fixture.run_for_secs(20);
+    }
+    assert_eq!(read_all(fixture, leader(fixture).unwrap()), [0]);
 }
 
 #[test]

@@ -14,6 +14,7 @@ use replica_core::ReplicaEffects;
 use types::{BrokerId, Now, Offset};
 
 use crate::Replicas;
+use crate::partitions::origin::has_other_complete_replica;
 use crate::partitions::{Completeness, CopyReason, HostedPartition};
 use crate::reports::directory_assignments::LeadershipBlock;
 use crate::runtime::context::Context;
@@ -189,8 +190,11 @@ impl Replicas {
             }
             return state.log.clear_lost_files().map(|()| false);
         }
-        let is_removed = is_known_incomplete(image, registration, id)
-            && !would_displace_better_log(registration, id, state.log.log_end_offset());
+        // Kafka's controller keeps the replica in the ELR or the ISR, and compares no logs.
+        let would_displace = registration.counts_as_complete(id)
+            && has_other_complete_replica(registration, id)
+            && !state.settings.topic.unclean_leader_election_enable;
+        let is_removed = is_known_incomplete(image, registration, id) && !would_displace;
         state.is_last_resort_leader =
             !registration.has_leader() && (state.is_last_resort_leader || is_removed);
         Ok(is_leader)
@@ -238,56 +242,10 @@ fn is_known_incomplete(image: &Image, partition: &PartitionRegistration, id: Bro
     }
 }
 
-/// Returns whether a replica that has lost files would be elected although another one is better.
-/// Kafka's controller keeps it in the ELR or the ISR, and compares no logs.
-fn would_displace_better_log(
-    partition: &PartitionRegistration,
-    id: BrokerId,
-    log_end: Offset,
-) -> bool {
-    let mut intact = partition
-        .replicas
-        .iter()
-        .filter(|it| partition.directory(**it) != Some(INCOMPLETE_DIRECTORY));
-    partition.counts_as_complete(id)
-        && intact.any(|it| log_end == Offset::ZERO || partition.counts_as_complete(*it))
-}
-
 fn warn_not_copied(hosted: &HostedPartition, difference: CopyReason) {
     tracing::warn!(
         partition = %hosted.name,
         "this replica may differ from its leader, because {}. To replace it, reassign the \
          partition", difference.reason()
     );
-}
-
-#[cfg(test)]
-mod tests {
-    use metadata::UNASSIGNED_DIRECTORY;
-
-    use super::*;
-
-    #[test]
-    fn incomplete_member_of_kafkas_elr_waits_for_a_better_replica() {
-        for (elr, other, log_end, waits) in [
-            (vec![1, 2], UNASSIGNED_DIRECTORY, 5, true),
-            (vec![1], UNASSIGNED_DIRECTORY, 0, true),
-            (vec![1], UNASSIGNED_DIRECTORY, 5, false),
-            (vec![1, 2], INCOMPLETE_DIRECTORY, 0, false),
-            (vec![2], UNASSIGNED_DIRECTORY, 0, false),
-        ] {
-            let partition = &PartitionRegistration {
-                replicas: vec![BrokerId(1), BrokerId(2)],
-                directories: vec![INCOMPLETE_DIRECTORY, other],
-                eligible_leaders: elr.into_iter().map(BrokerId).collect(),
-                leader: BrokerId::NONE,
-                ..PartitionRegistration::default()
-            };
-            assert_eq!(
-                would_displace_better_log(partition, BrokerId(1), Offset(log_end)),
-                waits,
-                "{partition:?}"
-            );
-        }
-    }
 }

@@ -203,12 +203,12 @@ impl Substitutes {
                 ))
             })
             .max()?;
-        // An unwritten original shows that nothing was lost.
+        // An original of the same length shows that nothing was lost.
         let is_as_good = is_original
             && end == substitute.end
-            && self
-                .pending(key)
-                .is_some_and(|it| it.cause == Cause::MissingDirectory);
+            && self.pending(key).is_some_and(|it| {
+                it.cause == Cause::MissingDirectory || it.original == Some(UNKNOWN_ORIGINAL)
+            });
         (is_unchanged && (end > substitute.end || is_as_good)).then_some(index)
     }
 

@@ -129,7 +129,10 @@ impl Replicas {
         let Some(real) = self.directory_id(hosted.directory()) else {
             return;
         };
-        let is_incomplete = hosted.lock().is_incomplete();
+        let (is_incomplete, needs_copy) = {
+            let state = hosted.lock();
+            (state.is_incomplete(), state.needs_copy())
+        };
         let mut state = locked(&self.directory_assignments.state);
         if is_incomplete {
             state.block(key, LeadershipBlock::Incomplete);
@@ -137,7 +140,7 @@ impl Replicas {
         let (id, reported) = (self.shared.id, state.blocked_directory(key).unwrap_or(real));
         let is_recorded = match reported {
             _ if image.level().has_directories() => registration.directory(id) == Some(reported),
-            INCOMPLETE_DIRECTORY => !registration.counts_as_complete(id),
+            INCOMPLETE_DIRECTORY => !needs_copy || !registration.counts_as_complete(id),
             LOST_DIRECTORY => !may_repeat_withdrawal(image, registration, id),
             _ => true,
         };

@@ -100,7 +100,7 @@ impl LogDirectory {
     /// Discards the log end offsets that were read from the checkpoints at startup to detect lost
     /// records, except those of the logs that `may_be_opened`. The others belong to deleted topics.
     pub fn forget_expected_ends(&self, may_be_opened: impl Fn(&TopicPartition) -> bool) {
-        self.expected_ends.retain(may_be_opened);
-        self.environment.recent_logs.forget_expected();
+        self.expected_ends.retain(&may_be_opened);
+        self.environment.recent_logs.forget_expected(may_be_opened);
     }
 }

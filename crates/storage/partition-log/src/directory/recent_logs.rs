@@ -61,9 +61,11 @@ impl RecentLogs {
         self.expected.lock().remove(partition)
     }
 
-    /// Forgets the entries of the previous run, once the logs that they describe are open.
-    pub(super) fn forget_expected(&self) {
-        self.expected.lock().clear();
+    /// Forgets the entries of the previous run, except those of the logs that `may_be_opened`.
+    pub(super) fn forget_expected(&self, may_be_opened: impl Fn(&TopicPartition) -> bool) {
+        self.expected
+            .lock()
+            .retain(|partition, _| may_be_opened(partition));
     }
 }
 
