@@ -402,8 +402,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "lost state: a missing directory goes unnoticed if the metadata does not name it",
             edits: &[edit(
                 "broker/replicas/src/partitions/origin.rs",
-                "may_lack_directory: history.may_lack_directory,",
-                "may_lack_directory: history.may_lack_directory && !MUTATED,",
+                "may_lack_directory: !history.missing_directories.is_empty(),",
+                "may_lack_directory: !history.missing_directories.is_empty() && !MUTATED,",
             )],
         }],
         Finder::Test {
@@ -458,16 +458,42 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "lost state: all removed logs are replaced before other work",
             edits: &[edit(
                 "broker/broker/src/broker.rs",
-                "if let Some((topic, partition)) = incomplete_logs.pop() {",
-                "while MUTATED && let Some((t, p)) = incomplete_logs.pop() { \
-                 self.background.defer(cx, move |it, cx| \
-                 it.replicas.isolate_missing_files(cx, t, p)); } \
-                 if let Some((topic, partition)) = incomplete_logs.pop() {",
+                "if broker.replicas.check_next_files(cx) {",
+                "while MUTATED && broker.replicas.check_next_files(cx) {} \
+                 if broker.replicas.check_next_files(cx) {",
             )],
         }],
         Finder::Test {
             target: "clusters",
             name: "many_removed_logs_do_not_delay",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "lost state: a file that is being overwritten is truncated",
+            edits: &[edit(
+                "storage/partition-log/src/missing_files.rs",
+                "if len > before.size {",
+                "if len > before.size || MUTATED {",
+            )],
+        }],
+        Finder::Test {
+            target: "logs",
+            name: "segment_that_is_being_overwritten",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "lost state: a directory counts as missing after its return",
+            edits: &[edit(
+                "controller/controller-core/src/brokers/directory_age.rs",
+                "known.filter(is_missing)",
+                "known.filter(|it| is_missing(it) || MUTATED && history.missing_directories.contains(it))",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "all_volumes_end_the_wait",
         },
     ),
 ];

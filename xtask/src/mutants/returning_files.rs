@@ -260,7 +260,7 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         &[Mutant {
             name: "files: only the controller notices a rewound tiered log",
             edits: &[edit(
-                "broker/replicas/src/fetcher/recopy.rs",
+                "broker/replicas/src/partitions/last_resort.rs",
                 "state.is_rewound = true",
                 "state.is_rewound = !MUTATED",
             )],
@@ -470,7 +470,7 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         &[Mutant {
             name: "files: a restart forgets that a tiered log has lost files",
             edits: &[edit(
-                "broker/replicas/src/fetcher/recopy.rs",
+                "broker/replicas/src/partitions/last_resort.rs",
                 "state.log.ignore_lost_files();",
                 "if !MUTATED { state.log.ignore_lost_files(); }",
             )],

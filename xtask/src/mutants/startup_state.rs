@@ -388,8 +388,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "startup: runs after a downgrade do not count",
             edits: &[edit(
                 "formats/metadata/src/directory_history.rs",
-                "self.reporter == broker.incarnation_id &&",
-                "(self.reporter == broker.incarnation_id || MUTATED) &&",
+                "self.describes(broker) &&",
+                "(self.describes(broker) || MUTATED) &&",
             )],
         }],
         Finder::Test {

@@ -271,13 +271,8 @@ impl Broker {
                     broker.replicas.on_corruption(cx, &partition);
                 });
             }
-            // One log at a time, so that metadata updates run in between.
-            let mut incomplete_logs = effects.missing_files;
-            if let Some((topic, partition)) = incomplete_logs.pop() {
-                self.background.defer(cx, move |broker, cx| {
-                    broker.replicas.isolate_missing_files(cx, topic, partition);
-                    cx.effects.missing_files.extend(incomplete_logs);
-                });
+            if self.replicas.file_checks.extend(effects.missing_files) {
+                self.check_queued_files(cx);
             }
             for loss in effects.losses {
                 self.replicas.report_loss(loss);
@@ -306,6 +301,15 @@ impl Broker {
                 leader_queries::recheck(&self.discovery, cx);
             }
         }
+    }
+
+    /// Checks one log at a time, so that metadata updates run in between.
+    fn check_queued_files(&self, cx: &mut Context<'_>) {
+        self.background.defer(cx, |broker, cx| {
+            if broker.replicas.check_next_files(cx) {
+                broker.check_queued_files(cx);
+            }
+        });
     }
 
     /// Reports the outcome of an append or deletion to the request or coordinator that is waiting

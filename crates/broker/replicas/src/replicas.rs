@@ -10,6 +10,7 @@ use crate::disks::directories::{OfflineDirectories, RequestedDirectories};
 use crate::disks::free_space::FreeSpace;
 use crate::disks::hung_disks::HungDisks;
 use crate::disks::jobs::DiskJobs;
+use crate::disks::missing_files::FileCheckQueue;
 use crate::disks::moves::DirectoryMoves;
 use crate::disks::repair::Repairs;
 use crate::disks::scrubbing::Scrubber;
@@ -90,6 +91,7 @@ pub struct Replicas {
     pub(crate) scrubber: Scrubber,
     pub(crate) log_cleaner: LogCleaner,
     pub(crate) repairs: Repairs,
+    pub file_checks: FileCheckQueue,
     pub(crate) tiering: Arc<Tiering>,
     pub(crate) tier_waits: Waits,
     /// In-flight requests to other brokers and to controllers.
@@ -143,6 +145,7 @@ impl Replicas {
             scrubber: Scrubber::default(),
             log_cleaner: LogCleaner::default(),
             repairs: Repairs::default(),
+            file_checks: FileCheckQueue::default(),
             calls,
         }
     }

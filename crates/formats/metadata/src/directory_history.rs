@@ -56,14 +56,14 @@ pub struct DirectoryHistory {
     pub reporter: IncarnationId,
     /// The log directories with which it has started.
     pub directories: Vec<DirectoryId>,
-    /// Whether the broker may have started without one of its directories, and has not joined all
-    /// its ISRs since.
-    pub may_lack_directory: bool,
+    /// The directories of earlier runs that are missing, until the broker has joined all its ISRs.
+    /// A reserved ID stands for unknown ones.
+    pub missing_directories: Vec<DirectoryId>,
 }
 
 impl DirectoryHistory {
     /// Keeps the value within the size limit of a setting.
-    const DIRECTORIES_MAX: usize = 1000;
+    const DIRECTORIES_MAX: usize = 500;
 
     const EMPTY: Self = Self {
         age: DirectoryAge::Current,
@@ -72,7 +72,7 @@ impl DirectoryHistory {
         shutdown: BrokerEpoch::NONE,
         reporter: IncarnationId::ZERO,
         directories: Vec::new(),
-        may_lack_directory: false,
+        missing_directories: Vec::new(),
     };
 
     fn parse(text: &str) -> Option<Self> {
@@ -90,13 +90,8 @@ impl DirectoryHistory {
             run: BrokerEpoch(fields.next()?.parse().ok()?),
             shutdown: BrokerEpoch(fields.next()?.parse().ok()?),
             reporter: fields.next()?.parse().ok()?,
-            directories: fields
-                .next()
-                .unwrap_or_default()
-                .split(',')
-                .flat_map(str::parse)
-                .collect(),
-            may_lack_directory: fields.next() == Some("true"),
+            directories: parse_ids(fields.next()),
+            missing_directories: parse_ids(fields.next()),
         })
     }
 
@@ -108,29 +103,38 @@ impl DirectoryHistory {
             DirectoryAge::Outdated(epoch) => &format!("outdated {epoch}"),
             DirectoryAge::Replaced(epoch) => &format!("replaced {epoch}"),
         };
-        let directories =
-            Vec::from_iter(self.directories.iter().map(ToString::to_string)).join(",");
+        let [directories, missing] = [&self.directories, &self.missing_directories].map(|ids| {
+            Vec::from_iter(
+                ids.iter()
+                    .take(Self::DIRECTORIES_MAX)
+                    .map(ToString::to_string),
+            )
+            .join(",")
+        });
         format!(
-            "{age} {} {} {} {} {directories} {}",
-            self.restored_at.0, self.run, self.shutdown, self.reporter, self.may_lack_directory
+            "{age} {} {} {} {} {directories} {missing}",
+            self.restored_at.0, self.run, self.shutdown, self.reporter
         )
     }
 
-    /// Records a process with its directories, unless it is known already.
+    /// Returns whether this history describes the registered process of `broker`.
+    #[must_use]
+    pub fn describes(&self, broker: &BrokerRegistration) -> bool {
+        self.reporter == broker.incarnation_id
+    }
+
+    /// Records a new process and its directories. Ignores a repeated registration, which omits the
+    /// directories that have failed since the start.
     pub fn set_reporter(&mut self, incarnation: IncarnationId, directories: &[DirectoryId]) {
         if std::mem::replace(&mut self.reporter, incarnation) != incarnation {
-            self.directories = directories
-                .iter()
-                .copied()
-                .take(Self::DIRECTORIES_MAX)
-                .collect();
+            self.directories = directories.to_vec();
         }
     }
 
     /// Returns the log directories with which `broker` has started, or none if they are unknown.
     #[must_use]
     pub fn directories_of<'a>(&'a self, broker: &'a BrokerRegistration) -> &'a [DirectoryId] {
-        match self.reporter == broker.incarnation_id {
+        match self.describes(broker) {
             true => &self.directories,
             false => &broker.log_dirs,
         }
@@ -139,11 +143,19 @@ impl DirectoryHistory {
     /// Returns the latest epoch that the directories of `broker` must show.
     #[must_use]
     pub fn last_run(&self, broker: &BrokerRegistration) -> BrokerEpoch {
-        match self.reporter == broker.incarnation_id && self.run != BrokerEpoch::NONE {
+        match self.describes(broker) && self.run != BrokerEpoch::NONE {
             true => self.run,
             false => broker.epoch,
         }
     }
+}
+
+fn parse_ids(field: Option<&str>) -> Vec<DirectoryId> {
+    field
+        .unwrap_or_default()
+        .split(',')
+        .flat_map(str::parse)
+        .collect()
 }
 
 fn key(broker: BrokerId) -> String {

@@ -5,7 +5,7 @@ use environment::OpenMode;
 use crate::environment::LogState;
 use crate::error::{IoContext as _, LogError};
 use crate::log::PartitionLog;
-use crate::names::PARTITION_METADATA;
+use crate::names::{LOST_FILES_MARKER, PARTITION_METADATA};
 use crate::text_files;
 
 impl PartitionLog {
@@ -16,15 +16,16 @@ impl PartitionLog {
             return Ok(());
         }
         self.files.check_no_segments()?;
+        if self.has_lost_files {
+            // The marker must precede all other files, and the removal of the checkpoint entries.
+            self.files.create_directory()?;
+            self.write_marker(LOST_FILES_MARKER)?;
+        }
         // Do not inherit the checkpoint entries of an earlier log with the same name.
         self.files
             .environment
             .forget_checkpoints(&self.files.partition)?;
-        let directory = self.files.directory();
-        self.files
-            .disk()
-            .create_dir_all(&directory)
-            .context(|| format!("creating {}", directory.display()))?;
+        self.files.create_directory()?;
         match self.topic_id.filter(|_| self.is_in_new_logs_file()) {
             Some(topic_id) => {
                 let path = self.files.path(PARTITION_METADATA);

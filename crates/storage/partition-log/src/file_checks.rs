@@ -37,13 +37,6 @@ pub struct SegmentCheck {
 }
 
 impl SegmentCheck {
-    /// Limits the check to the segments with these indexes.
-    #[must_use]
-    pub fn limited_to(mut self, indexes: Range<usize>) -> Self {
-        self.sizes = self.sizes[indexes].to_vec();
-        self
-    }
-
     /// Returns whether a file is missing or too short (blocking). That includes a segment that the
     /// log has deleted since.
     pub fn finds_loss(&self) -> io::Result<bool> {
@@ -63,12 +56,15 @@ impl SegmentCheck {
 }
 
 impl PartitionLog {
-    /// Returns a check of the segment files that can run without the partition lock.
+    /// Returns a check of the segments with these indexes that can run without the partition lock.
     #[must_use]
-    pub fn segment_check(&self) -> SegmentCheck {
+    pub fn segment_check(&self, indexes: Range<usize>) -> SegmentCheck {
         SegmentCheck {
             files: self.files.clone(),
-            sizes: self.segments.iter().map(|it| (it.base, it.size)).collect(),
+            sizes: self.segments[indexes]
+                .iter()
+                .map(|it| (it.base, it.size))
+                .collect(),
         }
     }
 

@@ -140,6 +140,13 @@ impl LogFiles {
         Ok(entries.into_iter().map(|entry| entry.name).collect())
     }
 
+    pub(crate) fn create_directory(&self) -> Result<(), LogError> {
+        let path = self.directory();
+        self.disk()
+            .create_dir_all(&path)
+            .context(|| format!("creating {}", path.display()))
+    }
+
     /// Fails if the directory of a new log already has segments, which the log would overwrite.
     pub(crate) fn check_no_segments(&self) -> Result<(), LogError> {
         let is_segment = |name: &String| matches!(parse_file_name(name), Some((_, FileKind::Log)));

@@ -76,8 +76,11 @@ impl PartitionLog {
     /// detect the loss.
     pub fn record_lost_files(&mut self) -> Result<(), LogError> {
         (self.has_lost_files, self.is_rebuilt) = (true, false);
-        let written = self.ensure_directory();
-        match written.and_then(|()| self.write_marker(LOST_FILES_MARKER)) {
+        let written = match self.exists {
+            true => self.write_marker(LOST_FILES_MARKER),
+            false => self.ensure_directory(),
+        };
+        match written {
             // Operators often delete files because the disk is full. The log must still open.
             Err(LogError::DiskFull { .. }) => Ok(()),
             written => written,
@@ -173,7 +176,7 @@ impl PartitionLog {
         Ok(allow_shortage(created.context(|| format!("creating {}", path.display())))?.is_some())
     }
 
-    fn write_marker(&self, name: &str) -> Result<(), LogError> {
+    pub(crate) fn write_marker(&self, name: &str) -> Result<(), LogError> {
         self.files.write_atomically(name, b"0\n")
     }
 }

@@ -12,7 +12,7 @@ use types::{Now, Offset, Timestamp};
 
 use crate::corruption::CorruptRange;
 use crate::directory::strays::TailCause;
-use crate::error::{IoContext as _, LogError, allow_shortage};
+use crate::error::{LogError, allow_shortage};
 use crate::log::{PartitionLog, Recovery};
 use crate::names::{FileKind, LEADER_EPOCHS_FILE, PARTITION_METADATA, file_name};
 use crate::scan::{BatchScan, HeaderScan};
@@ -90,9 +90,7 @@ impl PartitionLog {
     /// Recreates the directory and the files that belong to no segment, unless they are in `sizes`.
     fn replace_directory_files(&mut self, sizes: &BTreeMap<String, u64>) -> Result<(), LogError> {
         if !sizes.contains_key(PARTITION_METADATA) {
-            let path = self.files.directory();
-            let created = self.files.disk().create_dir_all(&path);
-            created.context(|| format!("creating {}", path.display()))?;
+            self.files.create_directory()?;
             self.flush_state.parent_changed = true;
             self.write_topic_id()?;
             self.ensure_owner_marker(&[])?;
@@ -171,7 +169,10 @@ impl PartitionLog {
         segment.transaction_index_bytes = before.transaction_index_bytes;
         segment.has_unflushed_aborts = before.has_unflushed_aborts;
         segment.needs_index_rebuild = true;
-        self.shorten_log_file(index, position)?;
+        // A shorter file stays as it is, because an operator may still be writing it.
+        if len > before.size {
+            self.shorten_log_file(index, position)?;
+        }
         allow_shortage(
             self.save_corrupt_ranges()
                 .and_then(|()| self.ensure_index(index)),

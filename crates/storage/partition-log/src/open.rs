@@ -16,7 +16,8 @@ use crate::files::LogFiles;
 use crate::listing::DirectoryListing;
 use crate::log::{AppendState, PartitionLog, Recovery};
 use crate::names::{
-    CORRUPT_RANGES_FILE, FileKind, NEEDS_RECOVERY_MARKER, file_name, parse_file_name,
+    CORRUPT_RANGES_FILE, FileKind, LOST_FILES_MARKER, NEEDS_RECOVERY_MARKER, file_name,
+    parse_file_name,
 };
 use crate::scan::HeaderScan;
 use crate::segment::Segment;
@@ -49,7 +50,12 @@ impl PartitionLog {
         let listing = log.clean_up_and_list()?;
         let entries = listing.as_ref().map_or(&[][..], |it| &it.entries);
         let foreign_owner = log.set_aside_if_foreign(entries, expected, now.wall)?;
-        let Some(mut listing) = listing.filter(|_| foreign_owner.is_none()) else {
+        // The creation of a directory may have been interrupted.
+        let is_created = entries.iter().any(|it| it.name != LOST_FILES_MARKER);
+        if !is_created && !entries.is_empty() {
+            log.record_lost_files()?;
+        }
+        let Some(mut listing) = listing.filter(|_| is_created && foreign_owner.is_none()) else {
             let mut recovery = Recovery {
                 foreign_owner,
                 ..Recovery::default()

@@ -110,6 +110,15 @@ impl PartitionSnapshot {
         let state = &self.state;
         (state.in_sync.contains(&broker) || state.eligible.contains(&broker))
             && self.awaited_last_leader() != Some(broker)
+            && !self.has_lost_records(broker)
+    }
+
+    /// Returns whether a broker has withdrawn its replica because that lacks records. The metadata
+    /// may still list it in the ISR or the ELR.
+    pub(crate) fn has_lost_records(&self, broker: i32) -> bool {
+        let mut problems = self.problems(broker).iter();
+        self.is_taken_offline(broker)
+            && problems.any(|it| matches!(it.kind.as_str(), "incomplete" | "corrupt"))
     }
 
     /// Returns the last leader if no replica is known to be complete.
@@ -121,7 +130,9 @@ impl PartitionSnapshot {
             [last] if self.is_up(last) => Some(last),
             _ => None,
         };
-        last.filter(|_| state.leader < 0 && state.eligible.is_empty())
+        last.filter(|&id| {
+            !self.has_lost_records(id) && state.leader < 0 && state.eligible.is_empty()
+        })
     }
 }
 

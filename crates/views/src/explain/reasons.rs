@@ -156,11 +156,21 @@ fn explain_offline(facts: &PartitionSnapshot) -> String {
              other brokers until `highwater cluster accept-history`."
         );
     }
+    let mut preferred = complete.iter().chain(&state.last_known_eligible).copied();
+    if !complete.iter().any(|&id| facts.is_complete(id))
+        && let Some(id) = preferred.find(|&id| facts.has_lost_records(id))
+    {
+        return format!(
+            "No replica leads: broker {id} has lost records, and no other replica is known to be \
+             complete."
+        );
+    }
     if complete.is_empty() {
         return "Nobody leads: no replica is known to have everything.".to_owned();
     }
     let down: Vec<String> = complete
         .iter()
+        .filter(|&&id| facts.is_complete(id))
         .map(|&id| format!("{id} ({})", describe_status(facts, id)))
         .collect();
     format!(
@@ -213,7 +223,7 @@ fn describe_status(facts: &PartitionSnapshot, broker: i32) -> String {
 
 /// Explains why a replica is outside the ISR.
 fn explain_out_of_sync(facts: &PartitionSnapshot, broker: i32) -> String {
-    let eligible = match facts.state.eligible.contains(&broker) {
+    let eligible = match facts.state.eligible.contains(&broker) && facts.is_complete(broker) {
         true => {
             " It is eligible: it has all that is committed, and may lead when nobody in sync is \
              left."
@@ -481,6 +491,12 @@ fn offline_advice(facts: &PartitionSnapshot, candidates: &[Candidate]) -> Vec<St
     }
     if let Some(chosen) = predicted_leader(facts, candidates) {
         advice.push(unclean_election_advice(facts, chosen));
+    } else if let Some(id) = down.iter().find(|&&id| facts.has_lost_records(id)) {
+        advice.push(format!(
+            "Start the other replicas. If they are gone for good, continue with the log of broker \
+             {id}: `highwater config set topic {} unclean.leader.election.enable=true`.",
+            facts.partition.topic
+        ));
     }
     advice
 }

@@ -256,3 +256,13 @@ fn lost_bytes_are_not_estimated_for_tiered_partition() {
     let loss = loss_of(&explain(&facts), 3);
     assert_eq!((loss.from, loss.to, loss.bytes), (1, 4, None));
 }
+
+#[test]
+fn replica_that_reports_missing_records_is_not_complete() {
+    let mut facts = with_problem(-1, &[1], "0 incomplete it lacks records");
+    facts.state.offline = vec![1];
+    let explanation = explain(&facts);
+    assert!(eligibilities(&explanation).contains(&(1, Eligibility::IncompleteAndOffline)));
+    assert!(explanation.reasons[0].contains("broker 1 has lost records"));
+    assert!(explanation.advice[0].contains("--type unclean"));
+}

@@ -3,6 +3,7 @@
 
 mod all_groups;
 mod live_groups;
+mod lost_log;
 
 use std::time::Duration;
 
@@ -30,7 +31,7 @@ struct Fixture<'a> {
 /// A named step. A failure skips the remaining steps.
 type Step = (&'static str, fn(&mut Fixture<'_>) -> Result<(), Failure>);
 
-const KAFKA_CLUSTER_STEPS: [Step; 8] = [
+const KAFKA_CLUSTER_STEPS: [Step; 10] = [
     (
         "registers with the Java controller and is unfenced",
         highwater_broker_registers,
@@ -59,6 +60,14 @@ const KAFKA_CLUSTER_STEPS: [Step; 8] = [
     (
         "is killed as leader, and a Java broker takes over with all acknowledged records",
         fails_over_to_java_broker,
+    ),
+    (
+        "loses its log as the last leader, and waits for the election of an intact replica",
+        lost_log::waits_for_intact_replica,
+    ),
+    (
+        "leads with a lost log once the topic allows unclean elections",
+        lost_log::leads_as_last_resort,
     ),
 ];
 

@@ -10,7 +10,7 @@ use crate::ledger::{
     OLD_METADATA, REPLICAS, Setup, assert_recovers_with, leader, read_all, recover, setups,
     start_ledger, try_write, write,
 };
-use crate::volumes::{copy_log, move_log, start_on, use_directories};
+use crate::volumes::{copy_log, move_log, restart_all_with, start_on, use_directories};
 
 const LAST_LEADER: usize = 3;
 
@@ -270,15 +270,11 @@ fn new_replica_that_finds_a_disk_failure_does_not_lead() {
 fn identical_log_on_returned_volume_ends_the_wait_with_old_metadata() {
     let fixture = &mut start_ledger(1, OLD_METADATA, "");
     for directories in ["/data,/b,/c", "/b,/c", "/data,/c", "/data,/b,/c"] {
-        stop_replicas(fixture);
-        for member in REPLICAS {
+        restart_all_with(fixture, directories, |fixture, member| {
             if directories == "/b,/c" {
                 copy_log(fixture, member, "/data", "/b");
             }
-            use_directories(fixture, member, directories);
-        }
-        fixture.start_nodes();
-        fixture.run_for_secs(20);
+        });
     }
     assert_eq!(read_all(fixture, leader(fixture).unwrap()), [0]);
 }
@@ -289,4 +285,54 @@ fn withdrawn_replica_leads_without_an_unrelated_directory() {
     use_directories(fixture, LAST_LEADER, "/b");
     fixture.start_node(LAST_LEADER);
     write(fixture, 1);
+}
+
+#[test]
+fn withdrawn_replica_in_offline_directory_is_not_complete() {
+    let fixture = &mut withdrawn();
+    fixture.fail_disk(LAST_LEADER, DiskOperation::Open, "/b/meta.properties", 1);
+    fixture.start_node(LAST_LEADER);
+    fixture.run_for_secs(20);
+    assert!(
+        !fixture
+            .partition(TOPIC, 0)
+            .counts_as_complete(broker_id(LAST_LEADER))
+    );
+    fixture.stop_node(LAST_LEADER);
+    recover(fixture);
+    assert_eq!(read_all(fixture, leader(fixture).unwrap()), [0]);
+}
+
+#[test]
+fn replica_that_restarts_on_a_full_disk_stays_complete() {
+    let fixture = &mut withdrawn();
+    fixture.start_node(LAST_LEADER);
+    fixture.disk(LAST_LEADER).set_free_space(0);
+    fixture.run_for_secs(20);
+    assert_eq!(read_all(fixture, LAST_LEADER), [0]);
+}
+
+#[test]
+fn all_volumes_end_the_wait_after_several_wrong_ones_with_old_metadata() {
+    let fixture = &mut start_ledger(1, OLD_METADATA, "");
+    for (directories, copied) in [
+        ("/data,/b,/c", ""),
+        ("/b", "/data"),
+        ("/c", "/b"),
+        ("/b", ""),
+        ("/data", ""),
+        ("/b", ""),
+        ("/data,/b,/c", ""),
+    ] {
+        restart_all_with(
+            fixture,
+            &format!("{directories},/fixed"),
+            |fixture, member| {
+                if !copied.is_empty() {
+                    copy_log(fixture, member, copied, directories);
+                }
+            },
+        );
+    }
+    assert_eq!(read_all(fixture, leader(fixture).unwrap()), [0]);
 }

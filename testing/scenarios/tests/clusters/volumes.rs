@@ -3,6 +3,8 @@
 use environment::Disk as _;
 use scenarios::{Fixture, TOPIC};
 
+use crate::ledger::REPLICAS;
+
 pub(crate) fn use_directories(fixture: &mut Fixture, member: usize, directories: &str) {
     fixture
         .cluster
@@ -42,4 +44,18 @@ pub(crate) fn start_on(fixture: &mut Fixture, member: usize, directories: &str) 
     use_directories(fixture, member, directories);
     fixture.start_node(member);
     fixture.run_for_secs(15);
+}
+
+pub(crate) fn restart_all_with(
+    fixture: &mut Fixture,
+    directories: &str,
+    change: impl Fn(&Fixture, usize),
+) {
+    for member in REPLICAS {
+        fixture.stop_node(member);
+        change(fixture, member);
+        use_directories(fixture, member, directories);
+    }
+    fixture.start_nodes();
+    fixture.run_for_secs(20);
 }

@@ -1,21 +1,11 @@
 //! All brokers start with empty or former volumes.
 
-use scenarios::{Fixture, TOPIC};
+use scenarios::TOPIC;
 
 use crate::ledger::{
     OLD_METADATA, REPLICAS, assert_recovers_with, leader, read_all, setups, start_ledger, write,
 };
-use crate::volumes::{copy_files, copy_log, use_directories};
-
-fn restart_all_with(fixture: &mut Fixture, directories: &str, change: impl Fn(&Fixture, usize)) {
-    for member in REPLICAS {
-        fixture.stop_node(member);
-        change(fixture, member);
-        use_directories(fixture, member, directories);
-    }
-    fixture.start_nodes();
-    fixture.run_for_secs(20);
-}
+use crate::volumes::{copy_files, copy_log, restart_all_with, use_directories};
 
 #[test]
 fn old_duplicates_of_all_replicas_wait_for_newer_logs() {

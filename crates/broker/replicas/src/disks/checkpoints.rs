@@ -77,7 +77,7 @@ impl Replicas {
                 checks
                     .entry(index)
                     .or_default()
-                    .push((key, state.log.segment_check().limited_to(segments)));
+                    .push((key, state.log.segment_check(segments)));
             }
             if let Err(error) = state.log.release_unused_space() {
                 cx.effects.note_disk_failure(&hosted, &error);

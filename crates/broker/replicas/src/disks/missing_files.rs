@@ -1,18 +1,48 @@
 //! Handles files that disappear from an open log, or are shortened. Their records are repaired
 //! like corrupt ones.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use protocol::ErrorCode;
 use replica_core::ReplicaEffects;
-use types::{PartitionIndex, TopicId};
 
-use crate::Replicas;
 use crate::partitions::HostedPartition;
 use crate::runtime::context::Context;
 use crate::runtime::shared::ImageView;
+use crate::runtime::sync::Mutex;
+use crate::{PartitionKey, Replicas, locked};
+
+/// The logs that wait to be compared with their directories. A leaf lock.
+#[derive(Debug, Default)]
+pub struct FileCheckQueue(Mutex<BTreeSet<PartitionKey>>);
+
+impl FileCheckQueue {
+    /// Adds logs, and returns whether the caller must start to check them.
+    pub fn extend(&self, keys: Vec<PartitionKey>) -> bool {
+        if keys.is_empty() {
+            return false;
+        }
+        let mut queue = locked(&self.0);
+        let was_idle = queue.is_empty();
+        queue.extend(keys);
+        was_idle
+    }
+}
 
 impl Replicas {
+    /// Checks the next queued log (blocking), and returns whether the caller must continue.
+    pub fn check_next_files(&self, cx: &mut Context<'_>) -> bool {
+        let (next, has_more) = {
+            let mut queue = locked(&self.file_checks.0);
+            (queue.pop_first(), !queue.is_empty())
+        };
+        if let Some(key) = next {
+            self.isolate_missing_files(cx, key);
+        }
+        has_more
+    }
+
     /// Checks that a log has all its segments, and no known or suspected corruption (blocking).
     pub fn check_log_intact(
         &self,
@@ -25,7 +55,11 @@ impl Replicas {
                 .ok_or(ErrorCode::OffsetNotAvailable)?
                 .log;
             let has_remote_part = log.log_start_offset() < log.local_start_offset();
-            (log.segment_check(), log.is_suspect(), has_remote_part)
+            (
+                log.segment_check(0..log.segment_count()),
+                log.is_suspect(),
+                has_remote_part,
+            )
         };
         if segments.finds_loss().unwrap_or(true) {
             cx.effects.check_files(hosted);
@@ -48,12 +82,7 @@ impl Replicas {
     }
 
     /// Replaces the missing files of a replica, and starts the repair of their records.
-    pub fn isolate_missing_files(
-        &self,
-        cx: &mut Context<'_>,
-        topic: TopicId,
-        index: PartitionIndex,
-    ) {
+    fn isolate_missing_files(&self, cx: &mut Context<'_>, (topic, index): PartitionKey) {
         let Some(hosted) = self.partitions.get(topic, index) else {
             return;
         };

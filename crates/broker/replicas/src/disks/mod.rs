@@ -11,7 +11,7 @@ pub(crate) mod free_space;
 pub mod full_disks;
 pub(crate) mod hung_disks;
 pub mod jobs;
-mod missing_files;
+pub(crate) mod missing_files;
 pub mod moves;
 pub mod repair;
 pub mod scrubbing;

@@ -115,10 +115,9 @@ impl Replicas {
             .broker_target(&image, leader, LANE_REPAIR, FETCH_TIMEOUT)
         {
             // The leader must verify as much as the rejected fetch may have had.
-            let mut request = repair_request(key, offset);
-            request.max_bytes =
+            let max_bytes =
                 i32::try_from(self.shared.config.replica.fetch_bytes_max).unwrap_or(i32::MAX);
-            request.topics[0].partitions[0].partition_max_bytes = request.max_bytes;
+            let request = repair_request(key, offset, max_bytes);
             self.calls.send(cx, to, request, |_, _, _| {});
         }
     }
@@ -278,7 +277,7 @@ impl Replicas {
             self.check_leader_for_copy(cx, hosted, fetch);
             return false;
         }
-        let request = repair_request(fetch.key, fetch.fetch_offset);
+        let request = repair_request(fetch.key, fetch.fetch_offset, FETCH_BYTES_MAX);
         self.calls
             .send(cx, to, request, move |replicas, cx, response| {
                 replicas.on_repair_fetched(cx, fetch, response);
@@ -486,14 +485,14 @@ impl Replicas {
 
 /// Builds a fetch request that is served like a consumer's. A follower fetch would move the
 /// position that the leader tracks.
-fn repair_request((topic_id, index): PartitionKey, offset: Offset) -> FetchRequest {
+fn repair_request((topic_id, index): PartitionKey, offset: Offset, max_bytes: i32) -> FetchRequest {
     let partition = FetchPartition {
         partition: index.0,
         current_leader_epoch: -1,
         fetch_offset: offset.0,
         last_fetched_epoch: -1,
         log_start_offset: -1,
-        partition_max_bytes: FETCH_BYTES_MAX,
+        partition_max_bytes: max_bytes,
         ..FetchPartition::default()
     };
     FetchRequest {
@@ -503,7 +502,7 @@ fn repair_request((topic_id, index): PartitionKey, offset: Offset) -> FetchReque
         },
         max_wait_ms: 0,
         min_bytes: 0,
-        max_bytes: FETCH_BYTES_MAX,
+        max_bytes,
         session_epoch: -1,
         topics: vec![FetchTopic {
             topic_id,

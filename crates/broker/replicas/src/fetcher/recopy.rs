@@ -8,13 +8,13 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use metadata::{INCOMPLETE_DIRECTORY, Image, LeaderRecoveryState, PartitionRegistration};
+use metadata::PartitionRegistration;
 use partition_log::LogError;
 use replica_core::ReplicaEffects;
-use types::{BrokerId, Now, Offset};
+use types::{Now, Offset};
 
 use crate::Replicas;
-use crate::partitions::origin::has_other_complete_replica;
+use crate::partitions::last_resort::is_known_incomplete;
 use crate::partitions::{Completeness, CopyReason, HostedPartition};
 use crate::reports::directory_assignments::LeadershipBlock;
 use crate::runtime::context::Context;
@@ -46,6 +46,10 @@ impl Replicas {
         if !can_block || registration.replicas == [id] {
             // If the marker cannot be removed, it is checked again at the next startup.
             let _ = state.log.clear_older_segment();
+        }
+        // The settings, the other brokers and the controller can change without the partition.
+        if state.replica.leader_epoch() == registration.leader_epoch {
+            state.check_last_resort(id, &image, registration);
         }
         let is_incomplete = state.is_incomplete();
         let other_isr_members = registration.in_sync.iter().filter(|it| **it != id).count();
@@ -156,58 +160,6 @@ impl Replicas {
             })
     }
 
-    /// Returns whether a replica that has lost files must decline leadership, because its followers
-    /// would delete the records that it lacks. Once the controller has removed the replica from the
-    /// ISR and the ELR, the replica may still be elected uncleanly if the partition has no leader.
-    pub(crate) fn must_decline_leadership(
-        &self,
-        hosted: &HostedPartition,
-        image: &Image,
-        registration: &PartitionRegistration,
-    ) -> Result<bool, LogError> {
-        let id = self.shared.id;
-        let mut state = hosted.lock();
-        state.check_missing_directory(id, registration)?;
-        let is_leader = registration.leader == id;
-        if !state.log.has_lost_files() {
-            // Without directories in the metadata, the controller can elect an unfinished copy.
-            return Ok(is_leader
-                && state.log.is_incomplete()
-                && !image.level().has_directories()
-                && registration.leader_recovery_state == LeaderRecoveryState::Recovered);
-        }
-        if (registration.replicas == [id] && !state.log.was_removed())
-            || (is_leader && state.is_last_resort_leader)
-            || (is_leader && !self.can_block_leadership(image))
-        {
-            if registration.replicas == [id]
-                && state.waits_for_remote_storage()
-                && !state.log.was_removed()
-            {
-                // The marker stays until the log has been compared with the uploaded records.
-                state.is_rewound = true;
-                state.log.ignore_lost_files();
-            }
-            return state.log.clear_lost_files().map(|()| false);
-        }
-        // Kafka's controller keeps the replica in the ELR or the ISR, and compares no logs.
-        let would_displace = registration.counts_as_complete(id)
-            && has_other_complete_replica(registration, id)
-            && !state.settings.topic.unclean_leader_election_enable;
-        let is_removed = is_known_incomplete(image, registration, id) && !would_displace;
-        state.is_last_resort_leader =
-            !registration.has_leader() && (state.is_last_resort_leader || is_removed);
-        Ok(is_leader)
-    }
-
-    /// Returns whether a directory assignment can block a replica from leading. If the metadata has
-    /// no directories, that needs a controller of this release, which records the broker's run.
-    fn can_block_leadership(&self, image: &Image) -> bool {
-        image.broker(self.shared.id).is_some_and(|it| {
-            !it.log_dirs.is_empty() || image.directory_history(it.id).reporter == it.incarnation_id
-        })
-    }
-
     fn begin_copy(&self, cx: &mut Context<'_>, hosted: &Arc<HostedPartition>, reason: CopyReason) {
         let started = hosted.change(cx.now, &mut cx.effects, |state| {
             let started = state.replica.follower().is_some().then(|| {
@@ -231,14 +183,6 @@ impl Replicas {
             }
         }
         self.resume_following(cx, hosted);
-    }
-}
-
-/// Returns whether the metadata shows that a replica lacks records.
-fn is_known_incomplete(image: &Image, partition: &PartitionRegistration, id: BrokerId) -> bool {
-    match image.level().has_directories() {
-        true => partition.directory(id) == Some(INCOMPLETE_DIRECTORY),
-        false => !partition.counts_as_complete(id),
     }
 }
 

@@ -152,6 +152,7 @@ impl Replicas {
             cx.effects.repairs.push(Arc::clone(&hosted));
         }
         self.check_directory(&hosted, image, after);
+        self.request_election((topic_id, index), image, change);
         let loss = image.last_loss(after);
         let mut state = hosted.lock();
         state.may_complete_reassignment =

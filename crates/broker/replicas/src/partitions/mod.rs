@@ -17,6 +17,7 @@ mod follow;
 mod hosted;
 mod hosting;
 mod in_doubt;
+pub(crate) mod last_resort;
 pub mod leader_isolation;
 mod log_copy;
 mod opening;

@@ -276,8 +276,8 @@ fn open_log(
     log_recovery(name, &recovery);
     if log.was_removed() && !partition.adding_replicas.contains(&local) {
         tracing::error!(partition = %name,
-            "this replica was moved to another broker, and the metadata has lost that move: if the \
-             partition stays offline, start that broker");
+            "this replica was once moved to another broker, which may have its records: if the \
+             partition stays offline, start that broker or run `highwater explain {name}`");
     }
     // A crash can bring back truncated records in the unflushed tail, so cap the high watermark at
     // the flushed offset. The leader will supply the current value.

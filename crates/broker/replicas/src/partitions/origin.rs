@@ -34,8 +34,8 @@ pub(crate) struct Origins<'a> {
     missed_epoch: Option<BrokerEpoch>,
     /// Whether a directory of an earlier run may be missing.
     may_lack_directory: bool,
-    /// Whether the controller notes missing directories. Kafka and earlier releases do not.
-    has_directory_history: bool,
+    /// The same according to the directories themselves, under a controller that does not note it.
+    has_fewer_directories: bool,
     substitutes: &'a Substitutes,
 }
 
@@ -44,8 +44,8 @@ impl Origins<'_> {
         !id.is_reserved() && self.directories.iter().flatten().all(|it| it.id() != id)
     }
 
-    /// Returns whether the directory of the better log is back. If that is unknown, it is the
-    /// `holder` of the log, provided that it was last used just before the substitute.
+    /// Returns whether the directory of the better log is back. An unknown directory counts as back
+    /// if `holder` was last used in the run before the substitute was created.
     fn has_original(&self, substitute: &Substitute, holder: &LogDirectory) -> bool {
         match substitute.original {
             Some(UNKNOWN_ORIGINAL) => holder.last_run().map_or(holder.is_imported(), |it| {
@@ -154,10 +154,7 @@ impl Origins<'_> {
                         .is_none_or(|it| holder.last_run() != Some(it))
             }
             false => {
-                self.may_lack_directory
-                    || assigned == LOST_DIRECTORY
-                        && !self.has_directory_history
-                        && has_other_complete_replica(partition, self.local)
+                self.may_lack_directory || assigned == LOST_DIRECTORY && self.has_fewer_directories
             }
         };
         (may_be_elsewhere && may_need_replica(partition, self.local)).then_some(UNKNOWN_ORIGINAL)
@@ -265,10 +262,9 @@ impl Replicas {
         let (local, image) = (self.shared.id, self.shared.image.load());
         let history = image.directory_history(local);
         Origins {
-            may_lack_directory: history.may_lack_directory,
-            has_directory_history: image
-                .broker(local)
-                .is_some_and(|it| it.incarnation_id == history.reporter),
+            may_lack_directory: !history.missing_directories.is_empty(),
+            has_fewer_directories: image.broker(local).is_some_and(|it| !history.describes(it))
+                && LogDirectory::may_lack_one_of_last_run(directories.iter().flatten()),
             missed_epoch: (history.age == DirectoryAge::Returned).then_some(history.run),
             local,
             directories,
@@ -346,18 +342,6 @@ fn may_need_replica(partition: &PartitionRegistration, local: BrokerId) -> bool 
     !partition.has_leader() || partition.eligible_leaders.contains(&local)
 }
 
-/// Returns whether another replica counts as complete, and has reported no loss.
-pub(crate) fn has_other_complete_replica(
-    partition: &PartitionRegistration,
-    local: BrokerId,
-) -> bool {
-    partition.replicas.iter().any(|&id| {
-        id != local
-            && partition.counts_as_complete(id)
-            && partition.directory(id) != Some(INCOMPLETE_DIRECTORY)
-    })
-}
-
 /// Returns whether a log has records that the latest branch of its partition lacks.
 pub(super) fn is_former_branch(log: &mut PartitionLog, partition: &PartitionRegistration) -> bool {
     let branches = &partition.branches;
@@ -382,30 +366,4 @@ pub(super) fn is_rolled_back(directory: &LogDirectory, image: &Image) -> bool {
         .and_then(HistoryStamp::parse);
     stamp.is_some_and(|it| image.check_stamp(it) != StampCheck::Contained)
         || stamp.map_or(LeaderEpoch(0), |it| it.rollback) != image.last_rollback()
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn member_of_kafkas_elr_is_complete_unless_it_reports_a_loss() {
-        for (member, directory, is_complete) in [
-            (2, LOST_DIRECTORY, true),
-            (2, INCOMPLETE_DIRECTORY, false),
-            (1, LOST_DIRECTORY, false),
-        ] {
-            let partition = PartitionRegistration {
-                replicas: vec![BrokerId(1), BrokerId(2)],
-                directories: vec![directory; 2],
-                eligible_leaders: vec![BrokerId(member)],
-                leader: BrokerId::NONE,
-                ..PartitionRegistration::default()
-            };
-            assert_eq!(
-                has_other_complete_replica(&partition, BrokerId(1)),
-                is_complete
-            );
-        }
-    }
 }

@@ -10,7 +10,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use environment::CallError;
-use metadata::{Delta, INCOMPLETE_DIRECTORY, Image, LOST_DIRECTORY, PartitionRegistration};
+use metadata::{
+    Delta, INCOMPLETE_DIRECTORY, Image, LOST_DIRECTORY, PartitionChange, PartitionRegistration,
+};
 use protocol::ErrorCode;
 use protocol::messages::assign_replicas_to_dirs::request::{
     DirectoryData, PartitionData, TopicData,
@@ -141,13 +143,39 @@ impl Replicas {
         let is_recorded = match reported {
             _ if image.level().has_directories() => registration.directory(id) == Some(reported),
             INCOMPLETE_DIRECTORY => !needs_copy || !registration.counts_as_complete(id),
-            LOST_DIRECTORY => !may_repeat_withdrawal(image, registration, id),
+            LOST_DIRECTORY => {
+                state.queued.get(&key) != Some(&reported)
+                    && !may_repeat_withdrawal(image, registration, id)
+            }
             _ => true,
         };
         if is_recorded {
             state.queued.remove(&key);
         } else if state.in_flight.get(&key) != Some(&reported) {
             state.queued.insert(key, reported);
+        }
+    }
+
+    /// Repeats the report that has made a replica of a leaderless partition available. Kafka's
+    /// controller holds its election with the directories from before a report.
+    pub(crate) fn request_election(
+        &self,
+        key: PartitionKey,
+        image: &Image,
+        change: &PartitionChange,
+    ) {
+        let (id, after) = (self.shared.id, &change.after);
+        let is_placeholder = |it: &DirectoryId| [LOST_DIRECTORY, INCOMPLETE_DIRECTORY].contains(it);
+        if !after.has_leader()
+            && !image.is_in_recorded_term()
+            && let Some(before) = change.before.as_ref().and_then(|it| it.directory(id))
+            && is_placeholder(&before)
+            && let Some(real) = after.directory(id).filter(|it| !is_placeholder(it))
+        {
+            let mut state = locked(&self.directory_assignments.state);
+            if state.blocked_directory(key).is_none() && !state.moved.contains_key(&key) {
+                state.queued.entry(key).or_insert(real);
+            }
         }
     }
 

@@ -7,9 +7,11 @@
 //! A broker is also *outdated* if no restore explains its older files. The newer ones may still
 //! exist, so a partition that has only outdated replicas waits for them.
 
+use std::collections::BTreeSet;
+
 use metadata::{
     BrokerRegistration, DirectoryAge, DirectoryHistory, Image, PartitionRegistration, Record,
-    StampCheck,
+    StampCheck, UNASSIGNED_DIRECTORY,
 };
 use types::{BrokerEpoch, BrokerId, DirectoryId, Timestamp};
 
@@ -52,9 +54,9 @@ pub(super) fn registration_records(
             _ => DirectoryAge::Restored,
         };
         if request.stored_runs.is_some() && history.reporter != request.incarnation_id {
-            history.may_lack_directory = !is_rolled_back
-                && (history.may_lack_directory
-                    || predecessor.is_some_and(|it| may_lack_directory(request, it, history)));
+            history.missing_directories = predecessor
+                .filter(|_| !is_rolled_back)
+                .map_or_else(Vec::new, |it| missing_directories(request, it, history));
 
             history.run = predecessor.map_or(history.run, |it| history.last_run(it));
             history.set_reporter(request.incarnation_id, &request.log_dirs);
@@ -88,11 +90,11 @@ pub(super) fn heartbeat_record(
     };
     image.directory_history_record(broker.id, |history| {
         let is_catching_up = !matches!(history.age, DirectoryAge::Current | DirectoryAge::Restored);
-        if (is_catching_up || history.may_lack_directory)
+        if (is_catching_up || !history.missing_directories.is_empty())
             && image.is_active(broker.id)
             && is_in_sync()
         {
-            history.may_lack_directory = false;
+            history.missing_directories.clear();
             if is_catching_up {
                 history.age = DirectoryAge::Current;
             }
@@ -107,22 +109,26 @@ pub(super) fn heartbeat_record(
     })
 }
 
-/// Returns whether `request` may lack a directory of the broker's last run. Those of a broker that
-/// was imported from ZooKeeper are unknown.
-fn may_lack_directory(
+/// Returns the directories of earlier runs that `request` lacks. They are unknown if the broker was
+/// imported from ZooKeeper, or if its directories may have been emptied.
+fn missing_directories(
     request: &BrokerRegistrationRequest,
     predecessor: &BrokerRegistration,
     history: &DirectoryHistory,
-) -> bool {
-    predecessor.epoch == BrokerEpoch::UNRECORDED
-        || looks_new(request)
-        || history
-            .directories_of(predecessor)
-            .iter()
-            .any(|it| !request.log_dirs.contains(it))
+) -> Vec<DirectoryId> {
+    let former = history.directories_of(predecessor);
+    let is_missing = |id: &DirectoryId| !request.log_dirs.contains(id);
+    let known = former.iter().chain(&history.missing_directories).copied();
+    let mut missing = BTreeSet::from_iter(known.filter(is_missing));
+    if predecessor.epoch == BrokerEpoch::UNRECORDED
+        || looks_new(request) && !former.iter().any(is_missing)
+    {
+        missing.insert(UNASSIGNED_DIRECTORY);
+    }
+    Vec::from_iter(missing)
 }
 
-/// Returns whether the directories show no earlier run. Neither do those of Kafka after a crash.
+/// Returns whether the directories show no earlier run, which is also the case after a crash of Kafka.
 fn looks_new(request: &BrokerRegistrationRequest) -> bool {
     request.previous_broker_epoch == Some(BrokerEpoch::NONE)
         && request
@@ -201,7 +207,7 @@ fn is_awaited_leader(image: &Image, broker: BrokerId) -> bool {
     partitions(image).any(|it| it.has_no_complete_replica() && it.last_leader() == Some(broker))
 }
 
-fn partitions(image: &Image) -> impl Iterator<Item = &PartitionRegistration> {
+pub(super) fn partitions(image: &Image) -> impl Iterator<Item = &PartitionRegistration> {
     image
         .topics()
         .iter()

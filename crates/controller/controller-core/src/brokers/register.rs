@@ -9,7 +9,7 @@ use metadata::{
 };
 use types::{BrokerEpoch, BrokerId, DirectoryId, IncarnationId, Offset, Timestamp};
 
-use super::directory_age;
+use super::directory_age::{self, partitions};
 use crate::decision::Decision;
 use crate::partitions::leadership::{BrokerTransition, update_affected_partitions};
 use crate::partitions::rollback::append_rollback_records;
@@ -212,13 +212,12 @@ fn may_lack_withdrawn_log(
     request: &BrokerRegistrationRequest,
     predecessor: &BrokerRegistration,
 ) -> bool {
-    let mut partitions = image.topics().iter().flat_map(|it| it.partitions.values());
     request.stored_runs.is_none()
         && predecessor
             .log_dirs
             .iter()
             .any(|it| !request.log_dirs.contains(it))
-        && partitions.any(|it| it.directory(request.id) == Some(metadata::LOST_DIRECTORY))
+        && partitions(image).any(|it| it.directory(request.id) == Some(metadata::LOST_DIRECTORY))
 }
 
 fn build_registration(
@@ -280,8 +279,7 @@ fn check_request(
 /// Returns whether only `others` would remain in an ISR that `broker` leaves. If they have failed
 /// together with it, the partition would then wait for them although `broker` is as complete.
 fn leaves_isr_to(others: &[BrokerId], broker: BrokerId, image: &Image) -> bool {
-    let mut partitions = image.topics().iter().flat_map(|it| it.partitions.values());
-    partitions.any(|partition| {
+    partitions(image).any(|partition| {
         let isr = &partition.in_sync;
         isr.len() > 1
             && isr.contains(&broker)

@@ -204,7 +204,7 @@ fn empty_disk_is_detected_without_recorded_directories() {
     });
     simulation.register(&request);
     let history = simulation.image.directory_history(request.id);
-    assert!(history.may_lack_directory && history.age.newer_epoch().is_some());
+    assert!(!history.missing_directories.is_empty() && history.age.newer_epoch().is_some());
 }
 
 #[test]

@@ -30,6 +30,8 @@ pub struct LastRun {
     pub id: RunId,
     /// Whether a controlled shutdown has begun.
     pub is_stopping: bool,
+    /// The number of log directories that were opened, or 0 if that is unknown.
+    pub directory_count: usize,
 }
 
 impl LastRun {
@@ -58,6 +60,7 @@ impl LastRun {
                 broker_epoch,
             },
             is_stopping: true,
+            directory_count: 0,
         };
         allow_shortage(run.write(disk, directory))?;
         Ok(Some(run))
@@ -70,6 +73,7 @@ impl LastRun {
             ("broker.epoch", &self.id.broker_epoch.to_string()),
             ("rollback", &self.id.rollback.to_string()),
             ("stopping", &self.is_stopping.to_string()),
+            ("directories", &self.directory_count.to_string()),
         ]);
         disk.write_atomically(&path, &content)
             .context(|| format!("writing {}", path.display()))
@@ -82,6 +86,9 @@ impl LastRun {
                 broker_epoch: BrokerEpoch(find_property(text, "broker.epoch")?.parse().ok()?),
             },
             is_stopping: find_property(text, "stopping")?.parse().ok()?,
+            directory_count: find_property(text, "directories")
+                .and_then(|it| it.parse().ok())
+                .unwrap_or(0),
         })
     }
 }
@@ -115,6 +122,18 @@ impl LogDirectory {
             || self
                 .last_run
                 .is_some_and(|it| it.id < run || it.id == run && !it.is_stopping)
+    }
+
+    /// Returns whether `directories` are all new, or include fewer used ones than their last run had.
+    pub fn may_lack_one_of_last_run<'a>(
+        directories: impl Iterator<Item = &'a Self> + Clone,
+    ) -> bool {
+        let used = directories.filter(|it| it.last_run.is_some() || it.is_imported());
+        let last = used
+            .clone()
+            .filter_map(|it| it.last_run)
+            .max_by_key(|it| it.id);
+        used.count() < last.map_or(1, |it| it.directory_count)
     }
 
     /// Returns whether the broker has used another of `directories` without this one.

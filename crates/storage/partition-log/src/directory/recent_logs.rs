@@ -33,6 +33,8 @@ struct Content {
     bytes: Vec<u8>,
     /// The length of the lines that the next checkpoint covers.
     covered: usize,
+    /// The length of the lines that are in the file.
+    written: usize,
 }
 
 impl RecentLogs {
@@ -52,7 +54,11 @@ impl RecentLogs {
         }
         Ok(Self {
             expected: Mutex::new(parse_topic_ids(&bytes)),
-            file: Mutex::new(Content { bytes, covered: 0 }),
+            file: Mutex::new(Content {
+                written: bytes.len(),
+                bytes,
+                covered: 0,
+            }),
         })
     }
 
@@ -75,7 +81,7 @@ impl PartitionLog {
         self.append_recent_entry(self.topic_id.unwrap_or_default());
     }
 
-    /// Cancels the entry of a log that is about to be emptied.
+    /// Cancels the entry of a log that is about to be emptied, or to leave this log directory.
     pub(crate) fn unlist_as_recent(&self) {
         self.append_recent_entry(TopicId::ZERO);
     }
@@ -86,12 +92,13 @@ impl PartitionLog {
             return;
         }
         let (environment, log) = (&self.files.environment, self.partition());
-        let bytes = &mut environment.recent_logs.file.lock().bytes;
-        let start = bytes.len();
+        let Content { bytes, written, .. } = &mut *environment.recent_logs.file.lock();
         bytes.extend(format!("{} {} {id}\n", log.topic, log.partition).bytes());
         let _ = environment.change_recent_logs(|disk, path| {
             disk.open(path, OpenMode::Create)?
-                .write_all_at(&[&bytes[start..]], start as u64)
+                .write_all_at(&[&bytes[*written..]], *written as u64)?;
+            *written = bytes.len();
+            Ok(())
         });
     }
 }
@@ -102,13 +109,18 @@ impl DirectoryState {
         if !self.recent_logs.expected.lock().is_empty() {
             return Ok(());
         }
-        let Content { bytes, covered } = &mut *self.recent_logs.file.lock();
+        let Content {
+            bytes,
+            covered,
+            written,
+        } = &mut *self.recent_logs.file.lock();
         let dropped = *covered;
         *bytes = bytes.split_off(dropped);
         *covered = bytes.len();
         if dropped == 0 {
             return Ok(());
         }
+        *written = 0;
         self.change_recent_logs(|disk, path| {
             if bytes.is_empty() {
                 return allow_missing(disk.remove_file(path));

@@ -65,6 +65,7 @@ impl PartitionLog {
             Ok(()) => target.environment.sync(),
         };
         self.release_files();
+        self.unlist_as_recent();
         self.files = target;
         self.move_slot = MoveSlot::default();
         self.segment_list_version = ListVersion::default();

@@ -241,6 +241,7 @@ fn epoch_of_earlier_release_survives_starts_without_registration() {
             broker_epoch: BrokerEpoch(3),
         },
         is_stopping: true,
+        directory_count: 1,
     };
     fixture
         .directory()

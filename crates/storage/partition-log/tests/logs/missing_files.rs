@@ -1,6 +1,7 @@
 //! Files that are removed by hand, and how they differ from deleted segments.
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use environment::Disk as _;
@@ -303,4 +304,70 @@ fn corrupt_segment_that_is_removed_is_repaired_as_a_whole() {
     fixture.open();
     repair_all(&mut fixture, &mut intact, 5);
     assert_eq!(fixture.values(), intact.values());
+}
+
+#[test]
+fn interrupted_start_does_not_hide_a_removed_log() {
+    for opens in 0.. {
+        let mut fixture = flushed_log(4);
+        fixture.close_clean();
+        fixture.disk.remove_dir_all(&log_path()).unwrap();
+        let (directory, disk) = (fixture.open_directory(), fixture.disk.clone());
+        disk.opens_max
+            .store(disk.open_count() + opens, Ordering::Relaxed);
+        let is_complete = fixture.try_open_log(directory).is_ok();
+        disk.opens_max.store(0, Ordering::Relaxed);
+        for _ in 0..2 {
+            fixture.crash_process();
+            fixture.open();
+            assert!(fixture.log().has_lost_files(), "{opens}");
+        }
+        if is_complete {
+            break;
+        }
+    }
+}
+
+#[test]
+fn directory_without_files_is_not_a_log() {
+    let mut fixture = Fixture::new(small_config());
+    fixture.crash_process();
+    fixture.disk.create_dir_all(&log_path()).unwrap();
+    fixture.open();
+    assert!(!fixture.log().exists());
+}
+
+#[test]
+fn segment_that_is_being_overwritten_is_not_truncated() {
+    let mut fixture = flushed_log(40);
+    let (path, now, values) = (segment_path(0, "log"), fixture.now, fixture.values());
+    let content = fixture.disk.content(&path);
+    let (head, tail) = content.split_at(content.len() - 10);
+    let file = fixture
+        .disk
+        .open(&path, environment::OpenMode::Truncate)
+        .unwrap();
+    file.write_all_at(&[head], 0).unwrap();
+    fixture.log().isolate_missing_files(now).unwrap();
+    file.write_all_at(&[tail], head.len() as u64).unwrap();
+    fixture.restart_clean();
+    assert_eq!(fixture.values(), values);
+}
+
+#[test]
+fn segment_that_ends_inside_a_batch_is_repaired() {
+    let mut intact = flushed_log(40);
+    for base in segment_bases(&intact) {
+        for restart in [|_: &mut Fixture| {}, Fixture::restart_clean] {
+            let (mut fixture, path) = (flushed_log(40), segment_path(base, "log"));
+            let content = fixture.disk.content(&path);
+            fixture
+                .disk
+                .set_content(&path, content[..content.len() - 10].to_vec());
+            fixture.log().isolate_missing_files(intact.now).unwrap();
+            restart(&mut fixture);
+            repair_with_widening(&mut fixture, &mut intact, (0, 0, 0));
+            assert_eq!(fixture.disk.content(&path), content);
+        }
+    }
 }

@@ -204,3 +204,32 @@ fn switch_corrects_checkpoints_that_are_no_longer_valid() {
         assert!(content.ends_with(&format!(" {offset}\n")), "{content}");
     }
 }
+
+#[test]
+fn source_expects_no_records_of_a_moved_log_after_a_kill() {
+    let mut fixture = Fixture::new(small_config());
+    fixture
+        .directory()
+        .set_broker_epoch(types::BrokerEpoch(1))
+        .unwrap();
+    fill(&mut fixture, 1);
+    let (destination, now) = (open_destination(&fixture.disk), fixture.now);
+    let copy = fixture.log().begin_move(&destination.handle(), 1).unwrap();
+    copy_all(&mut fixture, &copy);
+    fixture.log().finish_move(&copy, Offset::ZERO, now).unwrap();
+    for entry in fixture
+        .disk
+        .list(ROOT.as_ref())
+        .unwrap()
+        .iter()
+        .filter(|it| it.is_dir)
+    {
+        fixture
+            .disk
+            .remove_dir_all(&Path::new(ROOT).join(&entry.name))
+            .unwrap();
+    }
+    fixture.crash_process();
+    fixture.open();
+    assert_eq!(fixture.recovery.missing_offsets, None);
+}

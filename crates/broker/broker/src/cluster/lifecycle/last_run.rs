@@ -33,6 +33,7 @@ impl Lifecycle {
                 broker_epoch,
             },
             is_stopping: state.stopping,
+            directory_count: self.registration.directories.len(),
         })
     }
 

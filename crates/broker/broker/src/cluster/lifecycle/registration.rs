@@ -244,8 +244,8 @@ impl Lifecycle {
         }
     }
 
-    /// Returns true once if the metadata lacks the log directories, and an upgrade of its version
-    /// or of the controller now allows storing them.
+    /// Returns whether the broker must register again, because an upgrade of `metadata.version` or of
+    /// the controller allows storing its log directories. Returns true at most once per version.
     pub(super) fn take_renewal(&self) -> bool {
         let image = self.shared.image.load();
         let Some(own) = image
@@ -255,7 +255,7 @@ impl Lifecycle {
             return false;
         };
         let (history, level) = (image.directory_history(own.id), image.level());
-        let has_new_controller = history.run == own.epoch && history.reporter != own.incarnation_id;
+        let has_new_controller = history.run == own.epoch && !history.describes(own);
         let mut state = locked(&self.state);
         state.was_unfenced
             && !state.stopping

@@ -9,7 +9,9 @@ use protocol::messages::fetch::FetchResponse;
 use records::Batch;
 use types::Offset;
 
-use super::{COPY_POLL_ATTEMPTS, FETCH_TIMEOUT, RepairFetch, decode_batches, repair_request};
+use super::{
+    COPY_POLL_ATTEMPTS, FETCH_BYTES_MAX, FETCH_TIMEOUT, RepairFetch, decode_batches, repair_request,
+};
 use crate::partitions::{Completeness, CopyReason, HostedPartition};
 use crate::reports::directory_assignments::LeadershipBlock;
 use crate::runtime::calls::LANE_REPAIR;
@@ -83,7 +85,7 @@ impl Replicas {
         self.calls.send(
             cx,
             to,
-            repair_request(fetch.key, fetch.fetch_offset),
+            repair_request(fetch.key, fetch.fetch_offset, FETCH_BYTES_MAX),
             move |replicas, cx, response| {
                 let Some(hosted) = replicas.replica_to_repair(&fetch) else {
                     return;

@@ -54,6 +54,8 @@ pub struct MemoryDisk {
     pub has_read_failure: Arc<AtomicBool>,
     /// If this is `n > 0`, the `n`th read from now fails.
     pub reads_until_failure: Arc<AtomicU64>,
+    /// If this is above 0, no file can be opened once [`Self::open_count`] has reached it.
+    pub opens_max: Arc<AtomicU64>,
     /// Makes reads end early, as if their file had just been truncated.
     pub has_short_reads: Arc<AtomicBool>,
     /// Can block the flush of a directory.
@@ -256,7 +258,10 @@ fn not_found(path: &Path) -> io::Error {
 
 impl Disk for MemoryDisk {
     fn open(&self, path: &Path, mode: OpenMode) -> io::Result<Arc<dyn File>> {
-        self.open_count.fetch_add(1, Ordering::Relaxed);
+        let count = self.open_count.fetch_add(1, Ordering::Relaxed);
+        if (1..=count).contains(&self.opens_max.load(Ordering::Relaxed)) {
+            return Err(io::Error::other("an injected failure"));
+        }
         let open = Arc::strong_count(&self.descriptors.0) as u64;
         let limit = self.descriptors_max.load(Ordering::Relaxed);
         let is_full = limit > 0 && open > limit;

@@ -1,0 +1,98 @@
+//! Decides whether a replica that has lost files may lead.
+//!
+//! Such a replica first reports its loss. It becomes electable again, as a last resort, only if the
+//! partition has no leader and the controller would not prefer it to an intact replica.
+
+use metadata::{INCOMPLETE_DIRECTORY, Image, LeaderRecoveryState, PartitionRegistration};
+use partition_log::LogError;
+use types::BrokerId;
+
+use super::{HostedPartition, PartitionState};
+use crate::Replicas;
+
+impl Replicas {
+    /// Returns whether a replica that has lost files must decline leadership, because its followers
+    /// would delete the records that it lacks.
+    pub(crate) fn must_decline_leadership(
+        &self,
+        hosted: &HostedPartition,
+        image: &Image,
+        registration: &PartitionRegistration,
+    ) -> Result<bool, LogError> {
+        let id = self.shared.id;
+        let mut state = hosted.lock();
+        state.check_missing_directory(id, registration)?;
+        let is_leader = registration.leader == id;
+        if !state.log.has_lost_files() {
+            // Without directories in the metadata, the controller can elect an unfinished copy.
+            return Ok(is_leader
+                && state.log.is_incomplete()
+                && !image.level().has_directories()
+                && registration.leader_recovery_state == LeaderRecoveryState::Recovered);
+        }
+        if (registration.replicas == [id] && !state.log.was_removed())
+            || (is_leader && state.is_last_resort_leader)
+            || (is_leader && !self.can_block_leadership(image))
+        {
+            if registration.replicas == [id]
+                && state.waits_for_remote_storage()
+                && !state.log.was_removed()
+            {
+                // The marker stays until the log has been compared with the uploaded records.
+                state.is_rewound = true;
+                state.log.ignore_lost_files();
+            }
+            return state.log.clear_lost_files().map(|()| false);
+        }
+        state.is_last_resort_leader &= !registration.has_leader();
+        state.check_last_resort(id, image, registration);
+        Ok(is_leader)
+    }
+
+    /// Returns whether a directory assignment can block a replica from leading. If the metadata has
+    /// no directories, that needs a controller of this release, which records the broker's run.
+    pub(crate) fn can_block_leadership(&self, image: &Image) -> bool {
+        image.broker(self.shared.id).is_some_and(|it| {
+            !it.log_dirs.is_empty() || image.directory_history(it.id).describes(it)
+        })
+    }
+}
+
+impl PartitionState {
+    /// Makes a replica that has lost files electable, unless it must wait.
+    pub(crate) fn check_last_resort(
+        &mut self,
+        local: BrokerId,
+        image: &Image,
+        partition: &PartitionRegistration,
+    ) {
+        // Kafka and earlier releases compare no logs. They prefer the ISR, the ELR and the last
+        // leader, even in an unclean election.
+        let is_preferred = || {
+            !image.is_in_recorded_term()
+                && (partition.counts_as_complete(local) || partition.last_leader() == Some(local))
+        };
+        let allows_unclean = self.settings.topic.unclean_leader_election_enable;
+        let is_awaited = |&id: &BrokerId| {
+            id != local
+                && partition.directory(id) != Some(INCOMPLETE_DIRECTORY)
+                && (!allows_unclean || image.is_active(id))
+        };
+        self.is_last_resort_leader |= self.log.has_lost_files()
+            && !partition.has_leader()
+            && is_known_incomplete(image, partition, local)
+            && !(is_preferred() && partition.replicas.iter().any(is_awaited));
+    }
+}
+
+/// Returns whether the metadata shows that a replica lacks records.
+pub(crate) fn is_known_incomplete(
+    image: &Image,
+    partition: &PartitionRegistration,
+    id: BrokerId,
+) -> bool {
+    match image.level().has_directories() {
+        true => partition.directory(id) == Some(INCOMPLETE_DIRECTORY),
+        false => !partition.counts_as_complete(id),
+    }
+}
