@@ -178,7 +178,7 @@ fn remedy_for_code(code: ErrorCode) -> Option<&'static str> {
             "The first replica must be up and in sync; `highwater explain` shows why it is not."
         }
         ErrorCode::EligibleLeadersNotAvailable => {
-            "No replica is up; `highwater explain` shows which broker must be restarted."
+            "No replica can lead; `highwater explain` shows why, and the remedy."
         }
         ErrorCode::InvalidReplicaAssignment => "`highwater cluster describe` shows the brokers.",
         ErrorCode::OffsetOutOfRange => {

@@ -69,6 +69,12 @@ impl Cluster {
             .collect())
     }
 
+    /// Returns whether `broker` confirms that an unclean election chooses the most complete log.
+    pub fn controller_compares_logs(&self, broker: &Broker) -> Result<bool, ClientError> {
+        let mut connection = self.connect_with_short_timeout(broker, None)?;
+        Ok(connection.broker_values(broker.id, metadata::COMPARES_LOGS_KEY)? == ["true"])
+    }
+
     /// Returns the problems of a broker's replicas of `topic`, or `None` if the broker does not
     /// support the query.
     pub fn replica_problems(

@@ -68,7 +68,11 @@ impl Connection {
         self.broker_values(broker, STRAYS_KEY)
     }
 
-    fn broker_values(&mut self, broker: i32, key: &str) -> Result<Vec<String>, ClientError> {
+    pub(crate) fn broker_values(
+        &mut self,
+        broker: i32,
+        key: &str,
+    ) -> Result<Vec<String>, ClientError> {
         let request = DescribeConfigsRequest {
             resources: vec![DescribeConfigsResource {
                 resource_type: BROKER_RESOURCE_TYPE,

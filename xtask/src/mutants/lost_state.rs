@@ -496,4 +496,32 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "all_volumes_end_the_wait",
         },
     ),
+    (
+        &[Mutant {
+            name: "lost state: a shortened segment is filled with zeros",
+            edits: &[edit(
+                "storage/partition-log/src/files.rs",
+                "len.min(file.len()?)",
+                "if MUTATED { len } else { len.min(file.len()?) }",
+            )],
+        }],
+        Finder::Test {
+            target: "logs",
+            name: "releasing_space_does_not_hide",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "lost state: a marked log that is not listed counts as intact",
+            edits: &[edit(
+                "broker/replicas/src/partitions/origin.rs",
+                "recovery.had_lost_files",
+                "!MUTATED && recovery.had_lost_files",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "kill_after_a_log_is_marked",
+        },
+    ),
 ];

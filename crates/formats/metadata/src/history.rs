@@ -17,6 +17,8 @@ use crate::{ConfigResource, Image, Position, Record};
 
 /// The ID of the first term.
 const ORIGIN_KEY: &str = "highwater.history.origin";
+/// Pseudo broker config key whose value is [`Image::controller_compares_logs`].
+pub const COMPARES_LOGS_KEY: &str = "highwater.controller.compares.logs";
 const TERM_KEY_PREFIX: &str = "highwater.history.term.";
 const TERMS_KEPT: u32 = 100;
 
@@ -176,6 +178,13 @@ impl Image {
     pub fn is_in_recorded_term(&self) -> bool {
         let term = self.last_term_number().and_then(|it| self.term(it));
         term.is_some_and(|it| it.start.epoch == self.position().epoch)
+    }
+
+    /// Returns whether the active controller compares logs before it elects an incomplete replica.
+    /// Kafka and releases before 0.4.0 take the last leader, or else the first live replica.
+    #[must_use]
+    pub fn controller_compares_logs(&self) -> bool {
+        self.is_in_recorded_term()
     }
 
     /// Compares a stamp with this image, which must have all committed records that precede the

@@ -41,7 +41,7 @@ pub use features::{
     ConsumerProtocolUnavailable, GROUP_VERSION, KRAFT_VERSION, SHARE_VERSION, STREAMS_VERSION,
     TRANSACTION_VERSION, supported_features,
 };
-pub use history::{HistoryStamp, StampCheck, Term};
+pub use history::{COMPARES_LOGS_KEY, HistoryStamp, StampCheck, Term};
 pub use image::access::{AccessControl, AccessControlEntry, EntriesByPrincipal};
 pub use image::brokers::{
     BrokerRegistration, ControllerRegistration, Endpoint, FeatureRange, INCOMPLETE_DIRECTORY,

@@ -7,6 +7,7 @@ use types::{LeaderEpoch, Now, Offset, Timestamp};
 
 use crate::environment::{LogState, RECOVERY_POINTS};
 use crate::error::{IoContext, LogError};
+use crate::files::truncate_file;
 use crate::log::{AppendState, PartitionLog};
 use crate::names::FileKind;
 use crate::segment::Segment;
@@ -312,7 +313,7 @@ impl PartitionLog {
             }
             if !error.is_disk_failure() {
                 // Remove the partial write, so that it cannot be mistaken for a batch.
-                file.set_len(size)
+                truncate_file(&*file, size)
                     .context(|| format!("truncating {}", self.segment_name(index)))?;
                 self.writer = Some(AppendState::default());
             }

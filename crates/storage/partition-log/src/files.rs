@@ -185,3 +185,9 @@ pub(crate) fn allow_missing(result: std::io::Result<()>) -> std::io::Result<()> 
         other => other,
     }
 }
+
+/// Truncates a segment file to at most `len` bytes. Extending a file that was shortened by hand
+/// would hide that loss behind zeros.
+pub(crate) fn truncate_file(file: &dyn File, len: u64) -> std::io::Result<()> {
+    file.set_len(len.min(file.len()?))
+}

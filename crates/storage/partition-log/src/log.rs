@@ -19,7 +19,7 @@ use crate::directory::rename_partition_directory;
 use crate::directory::strays::{Stray, StrayReason, mark_stray};
 use crate::environment::LogState;
 use crate::error::{IoContext, LogError};
-use crate::files::LogFiles;
+use crate::files::{LogFiles, truncate_file};
 use crate::moving::MoveSlot;
 use crate::names::{DirectoryKind, FileKind, file_name};
 use crate::owner_marker::ForeignOwner;
@@ -58,6 +58,8 @@ pub struct Recovery {
     pub deleted_offsets: Option<Range<Offset>>,
     /// A checkpointed start offset that the log's own files do not confirm.
     pub ignored_start: Option<Offset>,
+    /// Whether an earlier run had already recorded that files are lost.
+    pub had_lost_files: bool,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -506,7 +508,7 @@ impl PartitionLog {
     ) -> Result<Arc<dyn File>, LogError> {
         let base = self.segment_base(index);
         let file = self.files.open(base, FileKind::Log)?;
-        file.set_len(position)
+        truncate_file(&*file, position)
             .context(|| format!("truncating {}", self.segment_name(index)))?;
         // A flush in flight may have run before the truncation.
         self.flush_state.in_flight = self.flush_state.in_flight.map(|end| end.min(base));

@@ -52,12 +52,14 @@ impl PartitionLog {
         let foreign_owner = log.set_aside_if_foreign(entries, expected, now.wall)?;
         // The creation of a directory may have been interrupted.
         let is_created = entries.iter().any(|it| it.name != LOST_FILES_MARKER);
-        if !is_created && !entries.is_empty() {
+        let had_lost_files = entries.iter().any(|it| it.name == LOST_FILES_MARKER);
+        if !is_created && had_lost_files {
             log.record_lost_files()?;
         }
         let Some(mut listing) = listing.filter(|_| is_created && foreign_owner.is_none()) else {
             let mut recovery = Recovery {
                 foreign_owner,
+                had_lost_files,
                 ..Recovery::default()
             };
             log.check_expectation(expected, RecordedEnd::default(), &mut recovery, now)?;
@@ -89,6 +91,7 @@ impl PartitionLog {
             has_lost_indexes,
         } = log.load_offsets(&listing, start, restart, expected, now)?;
         recovery.ignored_start = ignored_start;
+        recovery.had_lost_files = had_lost_files;
         log.mark_lost_segments(&listing)?;
         if listing.has(CORRUPT_RANGES_FILE) {
             allow_shortage(log.save_corrupt_ranges())?;

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use crate::error::{IoContext, LogError};
+use crate::files::truncate_file;
 use crate::log::PartitionLog;
 use crate::names::FileKind;
 
@@ -97,7 +98,7 @@ impl PartitionLog {
         };
         if reservation.bytes > 0 && reservation.end > segment.size {
             let file = self.files.open(segment.base, FileKind::Log)?;
-            file.set_len(segment.size)
+            truncate_file(&*file, segment.size)
                 .context(|| "releasing reserved space of a segment".into())?;
         }
         Ok(())
@@ -112,9 +113,7 @@ impl PartitionLog {
             return Ok(());
         }
         let file = self.files.open(last.base, FileKind::Log)?;
-        file.len()
-            .and_then(|len| file.set_len(len))
-            .context(|| "releasing reserved space of a segment".into())
+        truncate_file(&*file, u64::MAX).context(|| "releasing reserved space of a segment".into())
     }
 
     /// Releases the preallocated space if nothing was appended since the last call, unless

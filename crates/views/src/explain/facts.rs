@@ -15,6 +15,8 @@ pub struct PartitionSnapshot {
     pub(crate) min_in_sync: usize,
     /// The topic's `unclean.leader.election.enable`.
     pub(crate) unclean_enabled: bool,
+    /// Whether the controller is known to compare logs. Only queried if there is no leader.
+    pub(crate) compares_logs: bool,
     /// The replicas that an ongoing reassignment is removing.
     pub(crate) removing: Vec<i32>,
     /// Keyed by broker ID.
@@ -119,6 +121,24 @@ impl PartitionSnapshot {
         let mut problems = self.problems(broker).iter();
         self.is_taken_offline(broker)
             && problems.any(|it| matches!(it.kind.as_str(), "incomplete" | "corrupt"))
+    }
+
+    /// Returns whether the last complete log is gone, so that no replica shows what it had.
+    pub(crate) fn lacks_last_log(&self) -> bool {
+        let mut warnings = self.replicas.values().flat_map(|it| &it.set_aside);
+        let state = &self.state;
+        let mut former = state
+            .in_sync
+            .iter()
+            .chain(&state.eligible)
+            .chain(&state.last_known_eligible);
+        former.any(|&id| self.has_lost_records(id))
+            || warnings.any(|it| {
+                matches!(
+                    it.kind.as_str(),
+                    "set_aside_volume" | "set_aside_files" | "set_aside_outdated"
+                )
+            })
     }
 
     /// Returns the last leader if no replica is known to be complete.

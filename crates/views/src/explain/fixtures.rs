@@ -75,6 +75,7 @@ pub fn snapshot_with_logs(
             last_known_eligible: Vec::new(),
         },
         min_in_sync: 2,
+        compares_logs: true,
         unclean_enabled: false,
         removing: Vec::new(),
         replicas,

@@ -50,7 +50,7 @@ pub struct LossEstimate {
     /// The replica that would be elected.
     pub leader: i32,
     pub records: i64,
-    /// `false` if `records` is only a lower bound, because a replica cannot be reached.
+    /// `false` if `records` is only a lower bound, because a log is missing or unreachable.
     pub is_exact: bool,
 }
 
@@ -62,17 +62,10 @@ pub fn unclean_loss(
     let facts = collect(name, cluster)?;
     let explanation = reasons::explain(&facts);
     let chosen = reasons::predicted_leader(&facts, &explanation.candidates);
-    Ok(chosen.map(|chosen| match &chosen.loss {
-        Some(loss) => LossEstimate {
-            leader: chosen.broker,
-            records: loss.records(),
-            is_exact: loss.unreachable_replicas.is_empty(),
-        },
-        None => LossEstimate {
-            leader: chosen.broker,
-            records: 0,
-            is_exact: facts.log(chosen.broker).is_some(),
-        },
+    Ok(chosen.map(|chosen| LossEstimate {
+        leader: chosen.broker,
+        records: chosen.lost_records(),
+        is_exact: chosen.is_loss_exact(&facts),
     }))
 }
 
@@ -115,7 +108,19 @@ fn collect(name: &PartitionName, cluster: &mut Cluster) -> Result<PartitionSnaps
             .map(|result| result.unwrap_or_else(|panic| resume_unwind(panic)))
             .collect()
     });
+    let mut live = state
+        .replicas
+        .iter()
+        .filter_map(|id| brokers.get(id))
+        .filter(|it| !it.fenced);
+    let compares_logs = state.leader < 0
+        && live.any(|it| {
+            cluster
+                .controller_compares_logs(&it.broker)
+                .unwrap_or(false)
+        });
     Ok(PartitionSnapshot {
+        compares_logs,
         partition: name.clone(),
         min_in_sync: min_in_sync.unwrap_or(1),
         unclean_enabled: unclean.values().next().is_some_and(|value| value == "true"),

@@ -31,6 +31,22 @@ pub(crate) struct Candidate {
     pub(crate) loss: Option<EstimatedLoss>,
 }
 
+impl Candidate {
+    pub(crate) fn lost_records(&self) -> i64 {
+        self.loss.as_ref().map_or(0, EstimatedLoss::records)
+    }
+
+    /// Returns whether every log that may have more records could be compared with this one.
+    pub(crate) fn is_loss_exact(&self, facts: &PartitionSnapshot) -> bool {
+        facts.log(self.broker).is_some()
+            && self
+                .loss
+                .as_ref()
+                .is_none_or(|it| it.unreachable_replicas.is_empty())
+            && (facts.is_complete(self.broker) || !facts.lacks_last_log())
+    }
+}
+
 /// A replica's eligibility for leadership, ordered from best to worst.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(crate) enum Eligibility {
@@ -113,10 +129,7 @@ pub(crate) fn explain(facts: &PartitionSnapshot) -> Explanation {
         .iter()
         .map(|&id| evaluate_candidate(facts, id))
         .collect();
-    candidates.sort_by_key(|it| {
-        let lost = it.loss.as_ref().map_or(0, EstimatedLoss::records);
-        (it.eligibility, lost)
-    });
+    candidates.sort_by_key(|it| (it.eligibility, it.lost_records()));
     let mut advice = advice(facts, health, &candidates);
     advice.extend(problems::advice(facts));
     Explanation {
@@ -490,11 +503,17 @@ fn offline_advice(facts: &PartitionSnapshot, candidates: &[Candidate]) -> Vec<St
         ));
     }
     if let Some(chosen) = predicted_leader(facts, candidates) {
+        let better = chosen.loss.as_ref().and_then(|it| it.held_by);
+        if let Some(better) = better.filter(|&id| !facts.compares_logs && facts.is_up(id)) {
+            advice.push(format!("Stop broker {} before an unclean election: the controller may not compare logs, and \
+                 broker {better} has more records.", chosen.broker));
+        }
         advice.push(unclean_election_advice(facts, chosen));
     } else if let Some(id) = down.iter().find(|&&id| facts.has_lost_records(id)) {
         advice.push(format!(
-            "Start the other replicas. If they are gone for good, continue with the log of broker \
-             {id}: `highwater config set topic {} unclean.leader.election.enable=true`.",
+            "Start the other replicas, and check that all volumes are mounted. To continue with an \
+             incomplete log such as that of broker {id}, run `highwater config set topic {} \
+             unclean.leader.election.enable=true`.",
             facts.partition.topic
         ));
     }
@@ -515,7 +534,7 @@ pub(crate) fn predicted_leader<'a>(
         });
         (
             facts.is_complete(id),
-            log,
+            log.filter(|_| facts.compares_logs),
             facts.awaited_last_leader() == Some(id),
         )
     })?;
@@ -533,7 +552,7 @@ fn last_epoch(log: &ReplicaLog) -> Option<i32> {
 
 fn unclean_election_advice(facts: &PartitionSnapshot, chosen: &Candidate) -> String {
     let option = match &chosen.loss {
-        Some(loss) if loss.unreachable_replicas.is_empty() => {
+        Some(loss) if chosen.is_loss_exact(facts) => {
             format!("--loss-max {}", loss.records())
         }
         Some(_) | None => "--accept-loss".to_owned(),

@@ -266,3 +266,25 @@ fn replica_that_reports_missing_records_is_not_complete() {
     assert!(explanation.reasons[0].contains("broker 1 has lost records"));
     assert!(explanation.advice[0].contains("--type unclean"));
 }
+
+#[test]
+fn controller_without_comparison_elects_first_live_replica() {
+    let mut facts = snapshot_with_logs(-1, &[1], [None, Some(log(&[5])), Some(log(&[5, 5]))]);
+    facts.compares_logs = false;
+    let explanation = explain(&facts);
+    assert_eq!(
+        predicted_leader(&facts, &explanation.candidates).map(|it| it.broker),
+        Some(2)
+    );
+    assert!(explanation.advice[1].starts_with("Stop broker 2"));
+}
+
+#[test]
+fn loss_is_unknown_while_the_last_complete_log_is_missing() {
+    let mut facts = with_problem(-1, &[], "0 set_aside_volume its directory is missing");
+    let candidate = explain(&facts).candidates.remove(0);
+    assert!(candidate.is_loss_exact(&facts));
+    let replica = facts.replicas.get_mut(&1).unwrap();
+    replica.set_aside = std::mem::take(&mut replica.problems);
+    assert!(!candidate.is_loss_exact(&facts));
+}

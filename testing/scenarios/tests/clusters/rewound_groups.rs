@@ -397,3 +397,26 @@ fn group_follows_partition_directory_that_is_put_back() {
     fixture.run_for_secs(10);
     assert_eq!(committed_offset(fixture).0, 1);
 }
+
+#[test]
+fn kill_after_a_log_is_marked_as_lost_does_not_prevent_its_rewind() {
+    let fixture = &mut start_with_group(1, setups().next().unwrap());
+    commit_offset(fixture, 1);
+    fixture.stop_node(2);
+    let (disk, log) = (fixture.disk(2), format!("/data/{TOPIC}-0"));
+    disk.remove_dir_all(log.as_ref()).unwrap();
+    disk.create_dir_all(log.as_ref()).unwrap();
+    disk.write_atomically(format!("{log}/lost-files").as_ref(), b"0\n")
+        .unwrap();
+    for name in ["recovery-point", "replication"] {
+        disk.write_atomically(
+            format!("/data/{name}-offset-checkpoint").as_ref(),
+            b"0\n0\n",
+        )
+        .unwrap();
+    }
+    recover(fixture);
+    write(fixture, 2);
+    assert_eq!(committed_offset(fixture).0, 0);
+    assert!(fixture.strays_report(2, TOPIC).contains("set_aside_files"));
+}

@@ -5,7 +5,9 @@ use std::collections::BTreeSet;
 
 use codec::Text;
 use environment::Reply;
-use metadata::{Config, ConfigResource, ConfigResourceType, Image, NODE_FEATURES_KEY, Topic};
+use metadata::{
+    COMPARES_LOGS_KEY, Config, ConfigResource, ConfigResourceType, Image, NODE_FEATURES_KEY, Topic,
+};
 use protocol::ErrorCode;
 use protocol::messages::describe_configs::{
     DescribeConfigsRequest, DescribeConfigsResource, DescribeConfigsResourceResult,
@@ -82,6 +84,7 @@ pub(crate) fn describe_configs(
                     .chain(requested_losses(replicas, &image, resource, &loss_reports))
                     .chain(requested_problems(replicas, &image, resource, cx.now))
                     .chain(requested_strays(replicas, &image, resource))
+                    .chain(requested_comparison(&image, resource))
                     .chain(requested_tier_statuses(replicas, &image, resource, cx.now))
                     .chain(requested_listener_problems(security, resource))
                     .chain(diagnostics::describe(process, resource))
@@ -317,6 +320,19 @@ fn requested_listener_problems(
     let problems = security.problems().into_iter();
     let entries = problems.map(|problem| diagnostic_entry(LISTENER_PROBLEMS_KEY, problem));
     entries.collect()
+}
+
+/// Returns an entry if the request contains [`COMPARES_LOGS_KEY`].
+fn requested_comparison(
+    image: &Image,
+    resource: &DescribeConfigsResource,
+) -> Option<DescribeConfigsResourceResult> {
+    is_broker_queried_for(resource, COMPARES_LOGS_KEY).then(|| {
+        diagnostic_entry(
+            COMPARES_LOGS_KEY,
+            image.controller_compares_logs().to_string(),
+        )
+    })
 }
 
 /// Returns an entry for each registered node, if the request contains [`NODE_FEATURES_KEY`].

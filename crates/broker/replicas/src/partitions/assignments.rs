@@ -141,6 +141,7 @@ impl Replicas {
             }
             return;
         };
+        self.write_opened_substitutes();
         let must_yield = self.must_decline_leadership(&hosted, image, after);
         let must_yield = must_yield.unwrap_or_else(|error| {
             cx.effects.note_disk_failure(&hosted, &error);

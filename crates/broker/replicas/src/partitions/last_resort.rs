@@ -1,7 +1,8 @@
 //! Decides whether a replica that has lost files may lead.
 //!
 //! Such a replica first reports its loss. It becomes electable again, as a last resort, only if the
-//! partition has no leader and the controller would not prefer it to an intact replica.
+//! partition has no leader and the controller would not prefer it to an intact replica. A controller
+//! that compares no logs would, even in an unclean election.
 
 use metadata::{INCOMPLETE_DIRECTORY, Image, LeaderRecoveryState, PartitionRegistration};
 use partition_log::LogError;
@@ -30,6 +31,7 @@ impl Replicas {
                 && !image.level().has_directories()
                 && registration.leader_recovery_state == LeaderRecoveryState::Recovered);
         }
+        state.is_last_resort_leader &= state.accepts_election(image);
         if (registration.replicas == [id] && !state.log.was_removed())
             || (is_leader && state.is_last_resort_leader)
             || (is_leader && !self.can_block_leadership(image))
@@ -66,22 +68,22 @@ impl PartitionState {
         image: &Image,
         partition: &PartitionRegistration,
     ) {
-        // Kafka and earlier releases compare no logs. They prefer the ISR, the ELR and the last
-        // leader, even in an unclean election.
-        let is_preferred = || {
-            !image.is_in_recorded_term()
-                && (partition.counts_as_complete(local) || partition.last_leader() == Some(local))
-        };
-        let allows_unclean = self.settings.topic.unclean_leader_election_enable;
-        let is_awaited = |&id: &BrokerId| {
+        let is_intact = |&id: &BrokerId| {
             id != local
+                && image.is_active(id)
                 && partition.directory(id) != Some(INCOMPLETE_DIRECTORY)
-                && (!allows_unclean || image.is_active(id))
         };
         self.is_last_resort_leader |= self.log.has_lost_files()
             && !partition.has_leader()
             && is_known_incomplete(image, partition, local)
-            && !(is_preferred() && partition.replicas.iter().any(is_awaited));
+            && self.accepts_election(image)
+            && (image.controller_compares_logs() || !partition.replicas.iter().any(is_intact));
+    }
+
+    /// Returns whether the election of an incomplete log follows from a comparison, or from the
+    /// operator's choice.
+    fn accepts_election(&self, image: &Image) -> bool {
+        image.controller_compares_logs() || self.settings.topic.unclean_leader_election_enable
     }
 }
 

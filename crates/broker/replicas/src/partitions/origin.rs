@@ -7,7 +7,7 @@ use metadata::{
     StampCheck,
 };
 use partition_log::{EndPosition, LogDirectory, LogError, PartitionLog, Recovery, RunId};
-use types::{BrokerEpoch, BrokerId, DirectoryId, LeaderEpoch, LogVersion};
+use types::{BrokerEpoch, BrokerId, DirectoryId, LeaderEpoch, LogVersion, Offset};
 
 use super::PartitionState;
 use super::opening::NewReplica;
@@ -36,6 +36,8 @@ pub(crate) struct Origins<'a> {
     may_lack_directory: bool,
     /// The same according to the directories themselves, under a controller that does not note it.
     has_fewer_directories: bool,
+    /// Whether the controller confirms that no directory is missing.
+    has_all_directories: bool,
     substitutes: &'a Substitutes,
 }
 
@@ -169,8 +171,13 @@ impl Origins<'_> {
     ) -> Result<LogOrigin, LogError> {
         let (partition, key) = (new.registration, (new.topic_id, new.name.partition));
         let assigned = partition.directory(self.local);
-        let original = self.missing_directory(holder, partition, log.exists());
-        let is_missing = original.is_some() && (!log.exists() || recovery.reinstated.is_some());
+        // A start may have ended after it had marked the log, and before it had listed it.
+        let is_unlisted = recovery.had_lost_files
+            && !log.was_removed()
+            && self.substitutes.pending(key).is_none();
+        let has_log = log.exists() && !(is_unlisted && log.log_end_offset() == Offset::ZERO);
+        let original = self.missing_directory(holder, partition, has_log);
+        let is_missing = original.is_some() && (!has_log || recovery.reinstated.is_some());
         if log.exists() && self.has_missed_run(holder) {
             self.substitutes.set_returned(key, true);
         }
@@ -197,9 +204,10 @@ impl Origins<'_> {
             Some(Cause::OlderCopy)
         } else {
             let missing = recovery.missing_offsets.as_ref();
-            missing
-                .filter(|it| it.end > log.log_end_offset())
-                .map(|_| Cause::MissingEnd)
+            (missing.is_some_and(|it| it.end > log.log_end_offset())
+                || is_unlisted
+                    && (partition.replicas == [self.local] || recovery.corrupt_ranges.is_empty()))
+            .then_some(Cause::MissingEnd)
         };
         // Such an original is in use again, or is reported as a stray.
         self.substitutes
@@ -215,6 +223,7 @@ impl Origins<'_> {
                 is_last_copy: false,
             });
             self.replace_substitute(holder, key, end, found);
+            self.substitutes.note_opened();
         }
         Ok(match cause {
             Some(Cause::MissingDirectory) => LogOrigin::MissingDirectory,
@@ -238,7 +247,8 @@ impl Origins<'_> {
         let earlier = self
             .substitutes
             .pending(key)
-            .filter(|it| !self.has_original(it, holder) && !has_newer_disk);
+            .filter(|it| !self.has_original(it, holder) && !has_newer_disk)
+            .filter(|it| it.original != Some(UNKNOWN_ORIGINAL) || !self.has_all_directories);
         let is_same_log = |it: &Substitute| {
             it.is_unchanged(end) && (it.original.is_some() || !self.has_missed_run(holder))
         };
@@ -261,10 +271,12 @@ impl Replicas {
     pub(crate) fn origins<'a>(&'a self, directories: &'a [Option<LogDirectory>]) -> Origins<'a> {
         let (local, image) = (self.shared.id, self.shared.image.load());
         let history = image.directory_history(local);
+        let is_described = image.broker(local).is_some_and(|it| history.describes(it));
         Origins {
             may_lack_directory: !history.missing_directories.is_empty(),
-            has_fewer_directories: image.broker(local).is_some_and(|it| !history.describes(it))
+            has_fewer_directories: !is_described
                 && LogDirectory::may_lack_one_of_last_run(directories.iter().flatten()),
+            has_all_directories: is_described && history.missing_directories.is_empty(),
             missed_epoch: (history.age == DirectoryAge::Returned).then_some(history.run),
             local,
             directories,

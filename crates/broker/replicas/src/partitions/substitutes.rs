@@ -126,6 +126,8 @@ struct State {
     has_metadata: bool,
     /// Whether the files are outdated.
     has_changed: bool,
+    /// Whether a substitute was opened since the last blocking write.
+    has_opened_log: bool,
     /// Whether a write is scheduled, and has not begun.
     is_write_queued: bool,
 }

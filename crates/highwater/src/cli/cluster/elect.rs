@@ -110,7 +110,7 @@ fn build_prompt(needed: &BTreeSet<PartitionName>, cluster: &mut Cluster) -> Prom
                 format!("{name}: loses {} records", loss.records.max(0))
             }
             Ok(Some(loss)) => format!(
-                "{name}: loses {} records or more, because a complete replica cannot be reached",
+                "{name}: loses {} records or more, because a complete log is missing or unreachable",
                 loss.records.max(0)
             ),
             Err(failure) => format!("{name}: the loss is unknown ({failure})"),
@@ -136,7 +136,7 @@ fn check_loss(
             format!("{name} would lose {lost} records, more than {loss_max}")
         } else {
             format!(
-                "{name} would lose {lost} records or more: a complete replica cannot be reached"
+                "{name} would lose {lost} records or more: a complete log is missing or unreachable"
             )
         };
         return Err(Failure::new(

@@ -45,6 +45,10 @@ impl LastRun {
     ) -> Result<Option<Self>, LogError> {
         let content = read_if_present(disk, &directory.join(LAST_RUN_FILE))?.unwrap_or_default();
         let stored = Self::parse(&String::from_utf8_lossy(&content));
+        if matches!(previous, PreviousMarker::Running(_)) && !previous.is_foreign() {
+            // A start that is killed before it has examined its logs must not hide their age.
+            return Ok(stored);
+        }
         let is_later = |epoch: &BrokerEpoch| {
             stored.is_none_or(|it| it.id.broker_epoch < *epoch && !restart.has_replaced_files())
         };
@@ -124,16 +128,17 @@ impl LogDirectory {
                 .is_some_and(|it| it.id < run || it.id == run && !it.is_stopping)
     }
 
-    /// Returns whether `directories` are all new, or include fewer used ones than their last run had.
+    /// Returns whether `directories` may lack one of their last run. That is assumed if
+    /// its number of directories is unknown.
     pub fn may_lack_one_of_last_run<'a>(
         directories: impl Iterator<Item = &'a Self> + Clone,
     ) -> bool {
-        let used = directories.filter(|it| it.last_run.is_some() || it.is_imported());
+        let used = directories.filter(|it| it.last_run.is_some());
         let last = used
             .clone()
             .filter_map(|it| it.last_run)
             .max_by_key(|it| it.id);
-        used.count() < last.map_or(1, |it| it.directory_count)
+        last.is_none_or(|it| it.directory_count == 0 || used.count() < it.directory_count)
     }
 
     /// Returns whether the broker has used another of `directories` without this one.

@@ -291,3 +291,44 @@ fn incomplete_line_names_no_removed_replica() {
         [(topic, types::PartitionIndex(2))]
     );
 }
+
+#[test]
+fn directory_may_be_missing_unless_all_of_the_last_run_are_present() {
+    for (directory_count, may_lack_one) in [(0, true), (1, false), (2, true)] {
+        let mut fixture = flushed_log(3);
+        let id = partition_log::RunId {
+            rollback: types::LeaderEpoch(0),
+            broker_epoch: BrokerEpoch(100),
+        };
+        fixture
+            .directory()
+            .handle()
+            .write_last_run(partition_log::LastRun {
+                id,
+                is_stopping: true,
+                directory_count,
+            })
+            .unwrap();
+        fixture.restart_clean();
+        assert_eq!(
+            partition_log::LogDirectory::may_lack_one_of_last_run(
+                [fixture.directory()].into_iter()
+            ),
+            may_lack_one
+        );
+    }
+}
+
+#[test]
+fn killed_start_does_not_become_the_last_run() {
+    let mut fixture = flushed_log(3);
+    fixture.restart_clean();
+    let before = fixture.directory().last_run();
+    fixture
+        .directory()
+        .set_broker_epoch(BrokerEpoch(100))
+        .unwrap();
+    fixture.crash_process();
+    fixture.open();
+    assert_eq!(fixture.directory().last_run(), before);
+}

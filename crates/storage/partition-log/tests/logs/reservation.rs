@@ -65,3 +65,13 @@ fn preallocate_setting_keeps_whole_segment_reserved() {
     }
     assert!(fixture.disk.reserved_bytes() > 6 * MIB as u64);
 }
+
+#[test]
+fn releasing_space_does_not_hide_a_shortened_segment() {
+    let mut fixture = fixture_with(3 * MIB, LogConfig::default());
+    fixture
+        .disk
+        .set_content(&segment_path(0, "log"), Vec::new());
+    fixture.log().release_reserved().unwrap();
+    assert!(fixture.log().segment_check(0..1).finds_loss().unwrap());
+}

@@ -123,6 +123,10 @@ impl Substitutes {
         }
     }
 
+    pub(in crate::partitions) fn note_opened(&self) {
+        locked(&self.state).has_opened_log = true;
+    }
+
     /// Returns the content of the files, if it has changed.
     fn begin_write(&self) -> Option<String> {
         let mut state = locked(&self.state);
@@ -132,6 +136,15 @@ impl Substitutes {
 }
 
 impl Replicas {
+    /// Writes the list if substitutes have just been opened (blocking). Using them can erase the
+    /// evidence by which they were recognized.
+    pub(in crate::partitions) fn write_opened_substitutes(&self) {
+        let has_opened_log = std::mem::take(&mut locked(&self.substitutes.state).has_opened_log);
+        if has_opened_log {
+            self.write_substitutes();
+        }
+    }
+
     /// Writes the list of substitutes if it has changed, without waiting for the disks.
     pub(in crate::partitions) fn save_substitutes(&self, cx: &mut Context<'_>) {
         let mut state = locked(&self.substitutes.state);
