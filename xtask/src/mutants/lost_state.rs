@@ -402,8 +402,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "lost state: a missing directory goes unnoticed if the metadata does not name it",
             edits: &[edit(
                 "broker/replicas/src/partitions/origin.rs",
-                "may_lack_directory: !history.missing_directories.is_empty(),",
-                "may_lack_directory: !history.missing_directories.is_empty() && !MUTATED,",
+                "if !history.missing_directories.is_empty() {",
+                "if !history.missing_directories.is_empty() && !MUTATED {",
             )],
         }],
         Finder::Test {
@@ -488,7 +488,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             edits: &[edit(
                 "controller/controller-core/src/brokers/directory_age.rs",
                 "known.filter(is_missing)",
-                "known.filter(|it| is_missing(it) || MUTATED && history.missing_directories.contains(it))",
+                "known.filter(|it| is_missing(it) \
+                 || MUTATED && history.missing_directories.contains(it))",
             )],
         }],
         Finder::Test {
@@ -522,6 +523,34 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         Finder::Test {
             target: "clusters",
             name: "kill_after_a_log_is_marked",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "lost state: a hole is forgotten at a roll",
+            edits: &[edit(
+                "storage/partition-log/src/append.rs",
+                "self.check_for_hole();",
+                "if !MUTATED { self.check_for_hole(); }",
+            )],
+        }],
+        Finder::Test {
+            target: "logs",
+            name: "hole_between_unchecked_appends",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "lost state: an interrupted start hides an older directory",
+            edits: &[edit(
+                "storage/partition-log/src/directory/last_run.rs",
+                "!previous.is_foreign()",
+                "!previous.is_foreign() && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "logs",
+            name: "interrupted_start_does_not_become",
         },
     ),
 ];

@@ -407,6 +407,7 @@ impl PartitionLog {
     /// Seals the active segment: indexes its largest timestamp, writes its indexes and releases
     /// unused preallocated space.
     pub(crate) fn seal(&mut self) -> Result<(), LogError> {
+        self.check_for_hole();
         let Some(segment) = self.segments.last_mut() else {
             return Ok(());
         };

@@ -86,10 +86,10 @@ impl PartitionLog {
             if written == 0 {
                 return Ok(());
             }
-            writer.next_file_check = now + CHECK_INTERVAL;
-            let previous = std::mem::replace(&mut writer.checked_bytes, segment.size..expected);
-            if !previous.is_empty() && previous.end < segment.size && self.is_hole(previous.start) {
-                self.flush_state.suspect_end = Some(self.log_end);
+            let checked = segment.size..expected;
+            self.check_for_hole();
+            if let Some(writer) = &mut self.writer {
+                (writer.next_file_check, writer.checked_bytes) = (now + CHECK_INTERVAL, checked);
             }
             return Ok(());
         }
@@ -120,6 +120,31 @@ impl PartitionLog {
             }
             _ => Ok(()),
         }
+    }
+
+    /// Marks the log as suspect if the active segment was shortened between its unchecked appends,
+    /// and returns whether it was. The next append is checked again.
+    pub fn check_for_hole(&mut self) -> bool {
+        let (Some(writer), Some(segment)) = (&mut self.writer, self.segments.last()) else {
+            return false;
+        };
+        writer.next_file_check = Instant::default();
+        let checked = std::mem::take(&mut writer.checked_bytes);
+        let has_hole =
+            !checked.is_empty() && checked.end < segment.size && self.is_hole(checked.start);
+        if has_hole {
+            self.flush_state.suspect_end = Some(self.log_end);
+        }
+        has_hole
+    }
+
+    /// Records a hole as a corrupt range (blocking), because a mere suspicion is not stored.
+    pub(crate) fn isolate_hole(&mut self) -> Result<(), LogError> {
+        if self.check_for_hole() {
+            self.flush_blocking()?;
+            self.scrub_segment(self.active_segment_base())?;
+        }
+        Ok(())
     }
 
     /// Returns whether the batch at `position` of the active segment is gone. An append to a

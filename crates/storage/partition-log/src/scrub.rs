@@ -370,7 +370,7 @@ impl PartitionLog {
 
     /// Scrubs the flushed part of a segment (blocking), and returns whether new corruption was
     /// found.
-    fn scrub_segment(&mut self, base: Offset) -> Result<bool, LogError> {
+    pub(crate) fn scrub_segment(&mut self, base: Offset) -> Result<bool, LogError> {
         let mut cursor = ScrubPosition {
             segment: base,
             position: 0,

@@ -118,9 +118,13 @@ impl PartitionSnapshot {
     /// Returns whether a broker has withdrawn its replica because that lacks records. The metadata
     /// may still list it in the ISR or the ELR.
     pub(crate) fn has_lost_records(&self, broker: i32) -> bool {
-        let mut problems = self.problems(broker).iter();
-        self.is_taken_offline(broker)
-            && problems.any(|it| matches!(it.kind.as_str(), "incomplete" | "corrupt"))
+        self.is_taken_offline(broker) && self.reports_missing_records(broker)
+    }
+
+    fn reports_missing_records(&self, broker: i32) -> bool {
+        self.problems(broker)
+            .iter()
+            .any(|it| matches!(it.kind.as_str(), "incomplete" | "corrupt"))
     }
 
     /// Returns whether the last complete log is gone, so that no replica shows what it had.
@@ -132,7 +136,7 @@ impl PartitionSnapshot {
             .iter()
             .chain(&state.eligible)
             .chain(&state.last_known_eligible);
-        former.any(|&id| self.has_lost_records(id))
+        former.any(|&id| self.reports_missing_records(id))
             || warnings.any(|it| {
                 matches!(
                     it.kind.as_str(),

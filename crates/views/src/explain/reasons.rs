@@ -505,15 +505,22 @@ fn offline_advice(facts: &PartitionSnapshot, candidates: &[Candidate]) -> Vec<St
     if let Some(chosen) = predicted_leader(facts, candidates) {
         let better = chosen.loss.as_ref().and_then(|it| it.held_by);
         if let Some(better) = better.filter(|&id| !facts.compares_logs && facts.is_up(id)) {
-            advice.push(format!("Stop broker {} before an unclean election: the controller may not compare logs, and \
-                 broker {better} has more records.", chosen.broker));
+            advice.push(format!(
+                "Stop broker {} before an unclean election: the controller may not compare logs, \
+                 and broker {better} has more records.",
+                chosen.broker
+            ));
         }
         advice.push(unclean_election_advice(facts, chosen));
-    } else if let Some(id) = down.iter().find(|&&id| facts.has_lost_records(id)) {
+    } else if let Some(id) = down
+        .iter()
+        .filter(|&&id| facts.has_lost_records(id))
+        .max_by_key(|&&id| facts.log(id).map(|it| it.end))
+    {
         advice.push(format!(
-            "Start the other replicas, and check that all volumes are mounted. To continue with an \
-             incomplete log such as that of broker {id}, run `highwater config set topic {} \
-             unclean.leader.election.enable=true`.",
+            "Start the other replicas, and check that all volumes are mounted. To continue with \
+             the incomplete log of broker {id}, stop the others and run `highwater config set \
+             topic {} unclean.leader.election.enable=true`.",
             facts.partition.topic
         ));
     }

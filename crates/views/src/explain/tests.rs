@@ -287,4 +287,7 @@ fn loss_is_unknown_while_the_last_complete_log_is_missing() {
     let replica = facts.replicas.get_mut(&1).unwrap();
     replica.set_aside = std::mem::take(&mut replica.problems);
     assert!(!candidate.is_loss_exact(&facts));
+    let mut facts = with_problem(-1, &[], "0 incomplete it lacks records");
+    facts.state.last_known_eligible = vec![1];
+    assert!(!candidate.is_loss_exact(&facts));
 }

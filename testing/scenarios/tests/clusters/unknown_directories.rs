@@ -311,28 +311,3 @@ fn replica_that_restarts_on_a_full_disk_stays_complete() {
     fixture.run_for_secs(20);
     assert_eq!(read_all(fixture, LAST_LEADER), [0]);
 }
-
-#[test]
-fn all_volumes_end_the_wait_after_several_wrong_ones_with_old_metadata() {
-    let fixture = &mut start_ledger(1, OLD_METADATA, "");
-    for (directories, copied) in [
-        ("/data,/b,/c", ""),
-        ("/b", "/data"),
-        ("/c", "/b"),
-        ("/b", ""),
-        ("/data", ""),
-        ("/b", ""),
-        ("/data,/b,/c", ""),
-    ] {
-        restart_all_with(
-            fixture,
-            &format!("{directories},/fixed"),
-            |fixture, member| {
-                if !copied.is_empty() {
-                    copy_log(fixture, member, copied, directories);
-                }
-            },
-        );
-    }
-    assert_eq!(read_all(fixture, leader(fixture).unwrap()), [0]);
-}

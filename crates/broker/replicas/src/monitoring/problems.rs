@@ -173,7 +173,7 @@ impl Replicas {
             )));
         }
         problems.extend(state.divergence.as_deref().cloned());
-        if state.needs_copy() {
+        if state.needs_copy() || state.log.has_lost_files() {
             problems.push(ReplicaProblem::Incomplete);
         } else if state.log.has_older_segment() {
             problems.push(ReplicaProblem::OlderSegment);

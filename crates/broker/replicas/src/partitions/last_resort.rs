@@ -1,10 +1,12 @@
 //! Decides whether a replica that has lost files may lead.
 //!
 //! Such a replica first reports its loss. It becomes electable again, as a last resort, only if the
-//! partition has no leader and the controller would not prefer it to an intact replica. A controller
-//! that compares no logs would, even in an unclean election.
+//! partition has no leader. A controller that compares no logs may prefer it to an intact replica,
+//! so under that one it also needs `unclean.leader.election.enable`, and waits for live replicas.
 
-use metadata::{INCOMPLETE_DIRECTORY, Image, LeaderRecoveryState, PartitionRegistration};
+use metadata::{
+    INCOMPLETE_DIRECTORY, Image, LOST_DIRECTORY, LeaderRecoveryState, PartitionRegistration,
+};
 use partition_log::LogError;
 use types::BrokerId;
 
@@ -69,9 +71,13 @@ impl PartitionState {
         partition: &PartitionRegistration,
     ) {
         let is_intact = |&id: &BrokerId| {
+            let location = image.broker(id).zip(partition.directory(id));
+            // A withdrawal ends when the partition has no leader.
             id != local
-                && image.is_active(id)
-                && partition.directory(id) != Some(INCOMPLETE_DIRECTORY)
+                && location.is_some_and(|(broker, directory)| {
+                    broker.is_active()
+                        && (directory == LOST_DIRECTORY || broker.has_online_directory(directory))
+                })
         };
         self.is_last_resort_leader |= self.log.has_lost_files()
             && !partition.has_leader()

@@ -1,13 +1,14 @@
 //! What the state of a log directory at startup says about the logs in it.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 use metadata::{
     DirectoryAge, HistoryStamp, INCOMPLETE_DIRECTORY, Image, LOST_DIRECTORY, PartitionRegistration,
     StampCheck,
 };
 use partition_log::{EndPosition, LogDirectory, LogError, PartitionLog, Recovery, RunId};
-use types::{BrokerEpoch, BrokerId, DirectoryId, LeaderEpoch, LogVersion, Offset};
+use types::{BrokerEpoch, BrokerId, DirectoryId, LeaderEpoch, LogVersion, Offset, TopicPartition};
 
 use super::PartitionState;
 use super::opening::NewReplica;
@@ -24,6 +25,17 @@ pub(crate) enum LogOrigin {
     Other,
 }
 
+/// Whether a directory of an earlier run is missing.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+enum MissingDirectories {
+    /// The controller has recorded that one may be.
+    Recorded,
+    /// The controller confirms that none is.
+    RuledOut,
+    /// The broker has registered with Kafka or an earlier release, which record neither.
+    Unknown,
+}
+
 /// Judges a broker's logs by the state of its directories.
 pub(crate) struct Origins<'a> {
     pub(super) local: BrokerId,
@@ -32,12 +44,8 @@ pub(crate) struct Origins<'a> {
     newer_run: Option<RunId>,
     /// The previous run, if the directories were missing in it.
     missed_epoch: Option<BrokerEpoch>,
-    /// Whether a directory of an earlier run may be missing.
-    may_lack_directory: bool,
-    /// The same according to the directories themselves, under a controller that does not note it.
-    has_fewer_directories: bool,
-    /// Whether the controller confirms that no directory is missing.
-    has_all_directories: bool,
+    missing: MissingDirectories,
+    image: Arc<Image>,
     substitutes: &'a Substitutes,
 }
 
@@ -106,7 +114,7 @@ impl Origins<'_> {
                     .is_some_and(|it| it.broker_epoch < substitute.previous_epoch),
                 None => {
                     assigned.is_some_and(|it| match it.is_reserved() {
-                        true => self.may_lack_directory,
+                        true => self.missing == MissingDirectories::Recorded,
                         false => it != INCOMPLETE_DIRECTORY && self.is_absent(it),
                     }) && self.has_missed_run(holder)
                 }
@@ -148,18 +156,40 @@ impl Origins<'_> {
         if !assigned.is_reserved() {
             return self.is_absent(assigned).then_some(assigned);
         }
-        let may_be_elsewhere = match has_log {
-            true => {
-                self.may_lack_directory
-                    && self
+        let may_be_elsewhere = match self.missing {
+            MissingDirectories::Recorded => {
+                !has_log
+                    || self
                         .newer_run
                         .is_none_or(|it| holder.last_run() != Some(it))
             }
-            false => {
-                self.may_lack_directory || assigned == LOST_DIRECTORY && self.has_fewer_directories
+            MissingDirectories::RuledOut => false,
+            MissingDirectories::Unknown => {
+                !has_log && assigned == LOST_DIRECTORY && self.may_lack_withdrawn_log(partition)
             }
         };
         (may_be_elsewhere && may_need_replica(partition, self.local)).then_some(UNKNOWN_ORIGINAL)
+    }
+
+    /// Returns whether the absent log of a withdrawn replica may be in a missing directory. It may
+    /// also never have been written.
+    fn may_lack_withdrawn_log(&self, partition: &PartitionRegistration) -> bool {
+        let directories = self.directories.iter().flatten();
+        LogDirectory::lack_one_of_last_run(directories.clone()).unwrap_or_else(|| {
+            // Assuming a loss costs nothing if another replica can lead.
+            let has_successor = partition.replicas.iter().any(|&id| {
+                partition.counts_as_complete(id)
+                    && !matches!(
+                        partition.directory(id),
+                        Some(LOST_DIRECTORY | INCOMPLETE_DIRECTORY)
+                    )
+            });
+            // A directory that has caused a withdrawal has at least one withdrawn log.
+            let mut assigned = directories
+                .flat_map(LogDirectory::listed_directories)
+                .filter_map(|it| assigned_directory(&self.image, &it.partition, self.local));
+            has_successor || assigned.all(|it| it != LOST_DIRECTORY)
+        })
     }
 
     /// Classifies a log that was just opened in `holder`, and records it if it is a substitute.
@@ -204,10 +234,11 @@ impl Origins<'_> {
             Some(Cause::OlderCopy)
         } else {
             let missing = recovery.missing_offsets.as_ref();
-            (missing.is_some_and(|it| it.end > log.log_end_offset())
-                || is_unlisted
-                    && (partition.replicas == [self.local] || recovery.corrupt_ranges.is_empty()))
-            .then_some(Cause::MissingEnd)
+            let lacks_end = missing.is_some_and(|it| it.end > log.log_end_offset());
+            // A replicated log also keeps its marker while it waits for a repair.
+            let awaits_repair =
+                partition.replicas != [self.local] && !recovery.corrupt_ranges.is_empty();
+            (lacks_end || is_unlisted && !awaits_repair).then_some(Cause::MissingEnd)
         };
         // Such an original is in use again, or is reported as a stray.
         self.substitutes
@@ -248,7 +279,10 @@ impl Origins<'_> {
             .substitutes
             .pending(key)
             .filter(|it| !self.has_original(it, holder) && !has_newer_disk)
-            .filter(|it| it.original != Some(UNKNOWN_ORIGINAL) || !self.has_all_directories);
+            .filter(|it| {
+                it.original != Some(UNKNOWN_ORIGINAL)
+                    || self.missing != MissingDirectories::RuledOut
+            });
         let is_same_log = |it: &Substitute| {
             it.is_unchanged(end) && (it.original.is_some() || !self.has_missed_run(holder))
         };
@@ -271,12 +305,15 @@ impl Replicas {
     pub(crate) fn origins<'a>(&'a self, directories: &'a [Option<LogDirectory>]) -> Origins<'a> {
         let (local, image) = (self.shared.id, self.shared.image.load());
         let history = image.directory_history(local);
-        let is_described = image.broker(local).is_some_and(|it| history.describes(it));
+        let missing = if !history.missing_directories.is_empty() {
+            MissingDirectories::Recorded
+        } else if image.broker(local).is_some_and(|it| history.describes(it)) {
+            MissingDirectories::RuledOut
+        } else {
+            MissingDirectories::Unknown
+        };
         Origins {
-            may_lack_directory: !history.missing_directories.is_empty(),
-            has_fewer_directories: !is_described
-                && LogDirectory::may_lack_one_of_last_run(directories.iter().flatten()),
-            has_all_directories: is_described && history.missing_directories.is_empty(),
+            missing,
             missed_epoch: (history.age == DirectoryAge::Returned).then_some(history.run),
             local,
             directories,
@@ -285,6 +322,7 @@ impl Replicas {
                 broker_epoch,
             }),
             substitutes: &self.substitutes,
+            image: Arc::clone(&image),
         }
     }
 
@@ -346,6 +384,13 @@ impl PartitionState {
     pub(crate) fn may_lack_flushed_records(&self) -> bool {
         self.log.was_removed() || self.log.has_lost_files() && self.origin != LogOrigin::Recreated
     }
+}
+
+fn assigned_directory(image: &Image, name: &TopicPartition, id: BrokerId) -> Option<DirectoryId> {
+    image
+        .topic(name.topic.as_str())?
+        .partition(name.partition)?
+        .directory(id)
 }
 
 /// Returns whether an election may rely on the log of a starting broker. Such a broker is in the

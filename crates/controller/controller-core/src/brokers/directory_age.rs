@@ -128,7 +128,7 @@ fn missing_directories(
     Vec::from_iter(missing)
 }
 
-/// Returns whether the directories show no earlier run, which is also the case after a crash of Kafka.
+/// Returns whether the directories show no earlier run, as also after a crash of Kafka.
 fn looks_new(request: &BrokerRegistrationRequest) -> bool {
     request.previous_broker_epoch == Some(BrokerEpoch::NONE)
         && request

@@ -110,7 +110,7 @@ fn build_prompt(needed: &BTreeSet<PartitionName>, cluster: &mut Cluster) -> Prom
                 format!("{name}: loses {} records", loss.records.max(0))
             }
             Ok(Some(loss)) => format!(
-                "{name}: loses {} records or more, because a complete log is missing or unreachable",
+                "{name}: loses {} records or more, because a complete log is unavailable",
                 loss.records.max(0)
             ),
             Err(failure) => format!("{name}: the loss is unknown ({failure})"),
@@ -135,9 +135,7 @@ fn check_loss(
         let reason = if loss.is_exact {
             format!("{name} would lose {lost} records, more than {loss_max}")
         } else {
-            format!(
-                "{name} would lose {lost} records or more: a complete log is missing or unreachable"
-            )
+            format!("{name} would lose {lost} records or more: a complete log is unavailable")
         };
         return Err(Failure::new(
             REJECTED,

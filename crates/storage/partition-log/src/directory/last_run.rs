@@ -45,8 +45,8 @@ impl LastRun {
     ) -> Result<Option<Self>, LogError> {
         let content = read_if_present(disk, &directory.join(LAST_RUN_FILE))?.unwrap_or_default();
         let stored = Self::parse(&String::from_utf8_lossy(&content));
-        if matches!(previous, PreviousMarker::Running(_)) && !previous.is_foreign() {
-            // A start that is killed before it has examined its logs must not hide their age.
+        if !previous.is_foreign() {
+            // A start that ends before it has examined its logs must not hide their age.
             return Ok(stored);
         }
         let is_later = |epoch: &BrokerEpoch| {
@@ -128,17 +128,13 @@ impl LogDirectory {
                 .is_some_and(|it| it.id < run || it.id == run && !it.is_stopping)
     }
 
-    /// Returns whether `directories` may lack one of their last run. That is assumed if
-    /// its number of directories is unknown.
-    pub fn may_lack_one_of_last_run<'a>(
+    /// Returns whether `directories` lack one of their last run, or `None` if that is unknown.
+    pub fn lack_one_of_last_run<'a>(
         directories: impl Iterator<Item = &'a Self> + Clone,
-    ) -> bool {
-        let used = directories.filter(|it| it.last_run.is_some());
-        let last = used
-            .clone()
-            .filter_map(|it| it.last_run)
-            .max_by_key(|it| it.id);
-        last.is_none_or(|it| it.directory_count == 0 || used.count() < it.directory_count)
+    ) -> Option<bool> {
+        let runs = directories.filter_map(|it| it.last_run);
+        let expected = runs.clone().max_by_key(|it| it.id)?.directory_count;
+        (expected > 0).then(|| runs.count() < expected)
     }
 
     /// Returns whether the broker has used another of `directories` without this one.

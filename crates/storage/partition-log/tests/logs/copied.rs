@@ -248,11 +248,12 @@ fn epoch_of_earlier_release_survives_starts_without_registration() {
         .handle()
         .write_last_run(before_downgrade)
         .unwrap();
-    fixture
-        .directory()
-        .set_broker_epoch(BrokerEpoch(5))
-        .unwrap();
     fixture.crash_machine(&mut Rng::new(1));
+    let marker = b"version=1\nboot.id=earlier\nbroker.epoch=5\n";
+    fixture.disk.set_content(
+        format!("{ROOT}/.highwater-running").as_ref(),
+        marker.to_vec(),
+    );
     for _ in 0..2 {
         assert_eq!(
             fixture.open_directory().last_run().unwrap().broker_epoch,
@@ -293,8 +294,8 @@ fn incomplete_line_names_no_removed_replica() {
 }
 
 #[test]
-fn directory_may_be_missing_unless_all_of_the_last_run_are_present() {
-    for (directory_count, may_lack_one) in [(0, true), (1, false), (2, true)] {
+fn last_run_reveals_a_missing_directory() {
+    for (directory_count, is_missing) in [(0, None), (1, Some(false)), (2, Some(true))] {
         let mut fixture = flushed_log(3);
         let id = partition_log::RunId {
             rollback: types::LeaderEpoch(0),
@@ -311,24 +312,21 @@ fn directory_may_be_missing_unless_all_of_the_last_run_are_present() {
             .unwrap();
         fixture.restart_clean();
         assert_eq!(
-            partition_log::LogDirectory::may_lack_one_of_last_run(
-                [fixture.directory()].into_iter()
-            ),
-            may_lack_one
+            partition_log::LogDirectory::lack_one_of_last_run([fixture.directory()].into_iter()),
+            is_missing
         );
     }
 }
 
 #[test]
-fn killed_start_does_not_become_the_last_run() {
-    let mut fixture = flushed_log(3);
-    fixture.restart_clean();
-    let before = fixture.directory().last_run();
-    fixture
-        .directory()
-        .set_broker_epoch(BrokerEpoch(100))
-        .unwrap();
-    fixture.crash_process();
-    fixture.open();
-    assert_eq!(fixture.directory().last_run(), before);
+fn interrupted_start_does_not_become_the_last_run() {
+    for interrupt in [Fixture::crash_process, Fixture::close_clean] {
+        let mut fixture = flushed_log(3);
+        fixture
+            .directory()
+            .set_broker_epoch(BrokerEpoch(100))
+            .unwrap();
+        interrupt(&mut fixture);
+        assert_eq!(fixture.open_directory().last_run(), None);
+    }
 }

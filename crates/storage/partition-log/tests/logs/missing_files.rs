@@ -371,3 +371,25 @@ fn segment_that_ends_inside_a_batch_is_repaired() {
         }
     }
 }
+
+#[test]
+fn hole_between_unchecked_appends_is_found_without_another_check() {
+    let endings: [fn(&mut Fixture); 3] = [
+        |it| _ = it.log().check_for_hole(),
+        |it| fill(it, 40),
+        Fixture::restart_clean,
+    ];
+    for (index, end) in endings.into_iter().enumerate() {
+        let mut fixture = Fixture::new(small_config());
+        fixture.append(0, &["a"]);
+        fixture
+            .disk
+            .set_content(&segment_path(0, "log"), Vec::new());
+        fixture.append(0, &["b"]);
+        end(&mut fixture);
+        assert!(
+            fixture.log().is_suspect() || !fixture.log().corrupt_ranges().is_empty(),
+            "{index}"
+        );
+    }
+}

@@ -168,3 +168,11 @@ fn wrong_volumes_lose_no_record_silently() {
         (0..2).for_each(|_| history.run_round());
     }
 }
+
+#[test]
+fn all_volumes_end_the_wait_with_old_metadata() {
+    for seed in [1240, 1242, 1300] {
+        let mut history = History::start(seed, OLD_METADATA);
+        (0..2).for_each(|_| history.run_round());
+    }
+}

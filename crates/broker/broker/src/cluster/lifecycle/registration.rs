@@ -244,8 +244,8 @@ impl Lifecycle {
         }
     }
 
-    /// Returns whether the broker must register again, because an upgrade of `metadata.version` or of
-    /// the controller allows storing its log directories. Returns true at most once per version.
+    /// Returns whether the broker must register again, because an upgrade of `metadata.version` or
+    /// of the controller allows storing its log directories. Returns true at most once per version.
     pub(super) fn take_renewal(&self) -> bool {
         let image = self.shared.image.load();
         let Some(own) = image
