@@ -553,4 +553,18 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "interrupted_start_does_not_become",
         },
     ),
+    (
+        &[Mutant {
+            name: "lost state: a deferred log leads before its rewind",
+            edits: &[edit(
+                "broker/replicas/src/partitions/substitutes/rewinds.rs",
+                "image.is_in_recorded_term()",
+                "image.is_in_recorded_term() && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "deferred_log_accepts_no_writes",
+        },
+    ),
 ];

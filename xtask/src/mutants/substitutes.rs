@@ -289,8 +289,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "substitutes: a crash loses a rewind",
             edits: &[edit(
                 "broker/replicas/src/partitions/substitutes.rs",
-                "(!partition.has_leader()).then_some",
-                "(!partition.has_leader() && !MUTATED).then_some",
+                "is_pending.then_some",
+                "(is_pending && !MUTATED).then_some",
             )],
         }],
         Finder::Test {

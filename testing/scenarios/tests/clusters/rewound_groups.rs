@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use environment::Disk as _;
-use environment_sim::Crash;
+use environment_sim::{Crash, DiskDelay};
 use protocol::messages::offset_for_leader_epoch::{
     OffsetForLeaderEpochRequest, OffsetForLeaderPartition, OffsetForLeaderTopic,
 };
@@ -419,4 +419,32 @@ fn kill_after_a_log_is_marked_as_lost_does_not_prevent_its_rewind() {
     write(fixture, 2);
     assert_eq!(committed_offset(fixture).0, 0);
     assert!(fixture.strays_report(2, TOPIC).contains("set_aside_files"));
+}
+
+#[test]
+fn deferred_log_accepts_no_writes_before_its_rewind() {
+    let fixture = &mut start_with_group(1, setups().next().unwrap());
+    fixture.create_assigned_topic("many", &[&[3][..]; 200], &[]);
+    fixture.run_for_secs(2);
+    let request = scenarios::produce_request("many", 199, fixture.batch(None, None));
+    assert_eq!(fixture.produce_to(2, &request).error_code, 0);
+    fixture.stop_node(2);
+    let disk = fixture.disk(2);
+    disk.remove_dir_all("/data/many-199".as_ref()).unwrap();
+    disk.create_dir_all("/data/many-199".as_ref()).unwrap();
+    disk.lower_bulk_thresholds();
+    disk.set_delay(DiskDelay {
+        operation: Duration::from_millis(5),
+        ..DiskDelay::default()
+    });
+    fixture.start_node(2);
+    fixture.wait_until("a leader", |it| it.partition("many", 199).has_leader());
+    fixture.run_for_secs(1);
+    fixture.cluster.crash(0, Crash::Process);
+    fixture.run_for_secs(20);
+    assert_ne!(fixture.produce_to(2, &request).error_code, 0);
+    fixture.cluster.crash(2, Crash::Process);
+    recover(fixture);
+    fixture.wait_until("a write", |it| it.produce_to(2, &request).error_code == 0);
+    assert!(fixture.partition("many", 199).last_rewind.epoch.0 > 0);
 }

@@ -141,12 +141,7 @@ impl Replicas {
             }
             return;
         };
-        self.write_opened_substitutes();
-        let must_yield = self.must_decline_leadership(&hosted, image, after);
-        let must_yield = must_yield.unwrap_or_else(|error| {
-            cx.effects.note_disk_failure(&hosted, &error);
-            false
-        });
+        let must_yield = self.must_yield(cx, &hosted, image, after);
         let epoch_ahead = hosted.check_epoch_ahead(self.shared.id, after);
         // A fetch can complete the log at any time. In this order, every block has its repair.
         if hosted.needs_repair() {
@@ -191,6 +186,30 @@ impl Replicas {
         }
     }
 
+    /// Updates what is known of a replica's lost records, and returns whether they keep it from
+    /// leading.
+    fn must_yield(
+        &self,
+        cx: &mut Context<'_>,
+        hosted: &HostedPartition,
+        image: &Image,
+        partition: &PartitionRegistration,
+    ) -> bool {
+        let (local, key) = (self.shared.id, (hosted.topic_id, hosted.name.partition));
+        self.write_opened_substitutes();
+        let must_decline = self
+            .must_decline_leadership(hosted, image, partition)
+            .unwrap_or_else(|error| {
+                cx.effects.note_disk_failure(hosted, &error);
+                false
+            });
+        self.substitutes.update(local, hosted, image, partition);
+        self.substitutes.check_branch(local, hosted, partition);
+        // A deferred log is elected before it is opened. Groups would skip its new records.
+        must_decline
+            || partition.leader == local && self.substitutes.awaits_rewind(key, image, partition)
+    }
+
     /// Updates what heartbeats report about a replica that has just applied `change`.
     fn update_reports(
         &self,
@@ -201,8 +220,7 @@ impl Replicas {
     ) {
         let (local, key) = (self.shared.id, (hosted.topic_id, hosted.name.partition));
         let partition = &change.after;
-        self.substitutes.update(local, hosted, partition);
-        self.substitutes.check_branch(local, hosted, partition);
+
         self.log_reports
             .update(local, hosted, partition, epoch_ahead, &self.substitutes);
         self.branch_reports.update(local, key, change, now);

@@ -164,6 +164,7 @@ impl Replicas {
                 let topic = change.name.clone();
                 let name = TopicPartition { topic, partition };
                 if is_dispensable(after, self.shared.id)
+                    && self.substitutes.pending((topic_id, partition)).is_none()
                     && directories.iter().any(|it| opens_quickly(it, &name))
                 {
                     keys.push((topic_id, partition));

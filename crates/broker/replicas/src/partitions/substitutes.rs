@@ -236,6 +236,7 @@ impl Substitutes {
         &self,
         local: BrokerId,
         hosted: &HostedPartition,
+        image: &Image,
         partition: &PartitionRegistration,
     ) {
         let key = (hosted.topic_id, hosted.name.partition);
@@ -265,12 +266,13 @@ impl Substitutes {
         }
         // A restore needs no rewind, and its backup also lacks the logs that were never written.
         if substitute.cause != Cause::NotRestored && (is_new_last_copy || !partition.has_leader()) {
-            self.request_rewind(hosted, partition.leader_epoch, substitute.cause);
+            self.request_rewind(hosted, partition, substitute.cause);
         }
         if is_sole || partition.has_leader() {
             locked(&self.state).add_loss(key, substitute);
         }
-        self.set_pending(key, (!partition.has_leader()).then_some(substitute));
+        let is_pending = !partition.has_leader() || self.awaits_rewind(key, image, partition);
+        self.set_pending(key, is_pending.then_some(substitute));
     }
 
     /// Forgets the entries that a change of the metadata makes obsolete. A broker that was down

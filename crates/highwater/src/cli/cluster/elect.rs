@@ -2,7 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use client::{Cluster, Election, PartitionName, PartitionResults, PartitionState, TopicState};
+use client::{
+    ClientError, Cluster, Election, PartitionName, PartitionResults, PartitionState, TopicState,
+};
 use protocol::ErrorCode;
 use serde_json::{Value, json};
 use views::explain;
@@ -26,7 +28,7 @@ pub(crate) fn run(
             .collect(),
         false => partition_names::partitions(&command.partitions, &topics)?,
     };
-    let needed: BTreeSet<PartitionName> = selected
+    let mut needed: BTreeSet<PartitionName> = selected
         .into_iter()
         .filter(|name| {
             find_partition(name, &topics).is_some_and(|state| needs_election(command.kind, state))
@@ -49,6 +51,7 @@ pub(crate) fn run(
         ElectionKind::Preferred => Election::Preferred,
         ElectionKind::Unclean => Election::Unclean,
     };
+    let mut results = PartitionResults::new();
     if election == Election::Unclean {
         if !command.accept_loss && command.loss_max.is_none() {
             return Err(loss_not_accepted_error(&needed));
@@ -58,10 +61,13 @@ pub(crate) fn run(
         })?;
         // The limit is checked last, because replicas may fail while the prompt waits.
         if let Some(loss_max) = command.loss_max {
-            check_loss(&needed, loss_max, cluster)?;
+            results = check_loss(&needed, loss_max, cluster)?;
+            needed.retain(|name| !results.contains_key(name));
         }
     }
-    let results = cluster.elect_leaders(election, Some(&needed))?;
+    if !needed.is_empty() {
+        results.extend(cluster.elect_leaders(election, Some(&needed))?);
+    }
     let names: BTreeSet<&str> = results.keys().map(|name| name.topic.as_str()).collect();
     let names: Vec<String> = names.into_iter().map(str::to_owned).collect();
     let after = cluster.describe_topics(Some(&names))?;
@@ -119,13 +125,21 @@ fn build_prompt(needed: &BTreeSet<PartitionName>, cluster: &mut Cluster) -> Prom
 }
 
 /// Fails if a partition would lose more than `loss_max` records, or an unknown number of records.
+/// Returns an error for each partition without a candidate, because one that appears before the
+/// election would be unchecked.
 fn check_loss(
     needed: &BTreeSet<PartitionName>,
     loss_max: i64,
     cluster: &mut Cluster,
-) -> Result<(), Failure> {
+) -> Result<PartitionResults, Failure> {
+    let mut skipped = PartitionResults::new();
     for name in needed {
         let Some(loss) = explain::unclean_loss(name, cluster)? else {
+            let code = ErrorCode::EligibleLeadersNotAvailable.code();
+            skipped.insert(
+                name.clone(),
+                Err(ClientError::rejected(name.to_string(), code, None)),
+            );
             continue;
         };
         let lost = loss.records;
@@ -146,7 +160,7 @@ fn check_loss(
             ),
         ));
     }
-    Ok(())
+    Ok(skipped)
 }
 
 fn print_dry_run(

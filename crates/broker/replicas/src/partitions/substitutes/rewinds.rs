@@ -1,14 +1,12 @@
 //! Asks the controller to rewind the partitions whose last complete log has a substitute.
 
-use std::collections::btree_map::Entry;
-
-use metadata::PartitionRegistration;
+use metadata::{Image, PartitionRegistration};
 use protocol::messages::broker_heartbeat::RewoundPartition;
-use types::{BrokerId, LeaderEpoch};
+use types::BrokerId;
 
 use super::{Cause, HostedPartition, Substitutes};
 use crate::partitions::origin::is_former_branch;
-use crate::{Replicas, locked};
+use crate::{PartitionKey, Replicas, locked};
 
 impl Substitutes {
     /// Requests a rewind if the only log of a partition had been replaced, and has returned.
@@ -26,19 +24,35 @@ impl Substitutes {
         }
     }
 
-    /// Requests a rewind, unless this run has done so since the partition last had a leader.
+    /// Requests a rewind, unless this run has got one since the partition last had a leader.
     pub(super) fn request_rewind(
         &self,
         hosted: &HostedPartition,
-        epoch: LeaderEpoch,
+        partition: &PartitionRegistration,
         cause: Cause,
     ) {
         let key = (hosted.topic_id, hosted.name.partition);
-        if let Entry::Vacant(entry) = locked(&self.state).rewinds.entry(key) {
-            entry.insert(epoch);
+        let rewinds = &mut locked(&self.state).rewinds;
+        let epoch = rewinds.entry(key).or_insert_with(|| {
             tracing::error!(partition = %hosted.name, "a partition may lack records: {}",
                 cause.warning().1);
+            partition.leader_epoch
+        });
+        if partition.last_rewind.epoch <= *epoch {
+            *epoch = partition.leader_epoch;
         }
+    }
+
+    /// Returns whether the controller has yet to record a rewind. Kafka and earlier releases
+    /// never record one.
+    pub(in crate::partitions) fn awaits_rewind(
+        &self,
+        key: PartitionKey,
+        image: &Image,
+        partition: &PartitionRegistration,
+    ) -> bool {
+        let requested = locked(&self.state).rewinds.get(&key).copied();
+        requested.is_some_and(|it| partition.awaits_rewind(it)) && image.is_in_recorded_term()
     }
 }
 
