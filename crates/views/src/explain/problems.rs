@@ -61,7 +61,10 @@ pub(super) fn reasons(facts: &PartitionSnapshot) -> impl Iterator<Item = String>
 pub(super) fn advice(facts: &PartitionSnapshot) -> impl Iterator<Item = String> {
     facts.replicas.iter().flat_map(|(&id, replica)| {
         let problems = replica.problems.iter().chain(replica.set_aside.first());
-        problems.map(move |problem| remedy(id, &problem.kind))
+        // Without a leader, there is no log to copy.
+        problems
+            .filter(|it| it.kind != "incomplete" || facts.state.leader >= 0)
+            .map(move |problem| remedy(id, &problem.kind))
     })
 }
 

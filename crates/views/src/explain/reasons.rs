@@ -502,8 +502,9 @@ fn offline_advice(facts: &PartitionSnapshot, candidates: &[Candidate]) -> Vec<St
             humanize::nodes("broker", &down)
         ));
     }
-    if let Some(chosen) = predicted_leader(facts, candidates) {
-        let better = chosen.loss.as_ref().and_then(|it| it.held_by);
+    let chosen = predicted_leader(facts, candidates);
+    let better = chosen.and_then(|it| it.loss.as_ref()?.held_by);
+    if let Some(chosen) = chosen {
         if let Some(better) = better.filter(|&id| !facts.compares_logs && facts.is_up(id)) {
             advice.push(format!(
                 "Stop broker {} before an unclean election: the controller may not compare logs, \
@@ -512,9 +513,10 @@ fn offline_advice(facts: &PartitionSnapshot, candidates: &[Candidate]) -> Vec<St
             ));
         }
         advice.push(unclean_election_advice(facts, chosen));
-    } else if let Some(id) = down
+    }
+    if let Some(id) = down
         .iter()
-        .filter(|&&id| facts.has_lost_records(id))
+        .filter(|&&id| facts.has_lost_records(id) && (chosen.is_none() || better == Some(id)))
         .max_by_key(|&&id| facts.log(id).map(|it| it.end))
     {
         advice.push(format!(

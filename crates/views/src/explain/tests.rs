@@ -291,3 +291,13 @@ fn loss_is_unknown_while_the_last_complete_log_is_missing() {
     facts.state.last_known_eligible = vec![1];
     assert!(!candidate.is_loss_exact(&facts));
 }
+
+#[test]
+fn incomplete_log_is_offered_if_the_others_are_shorter() {
+    let mut facts = with_problem(-1, &[1], "0 incomplete it lacks records");
+    facts.state.offline = vec![1, 3];
+    for id in [2, 3] {
+        facts.replicas.get_mut(&id).unwrap().log = Ok(log(&[5]));
+    }
+    assert!(explain(&facts).advice[1].contains("the incomplete log of broker 1"));
+}

@@ -220,7 +220,6 @@ impl Replicas {
     ) {
         let (local, key) = (self.shared.id, (hosted.topic_id, hosted.name.partition));
         let partition = &change.after;
-
         self.log_reports
             .update(local, hosted, partition, epoch_ahead, &self.substitutes);
         self.branch_reports.update(local, key, change, now);

@@ -74,6 +74,7 @@ impl PartitionState {
             let location = image.broker(id).zip(partition.directory(id));
             // A withdrawal ends when the partition has no leader.
             id != local
+                && !partition.adding_replicas.contains(&id)
                 && location.is_some_and(|(broker, directory)| {
                     broker.is_active()
                         && (directory == LOST_DIRECTORY || broker.has_online_directory(directory))
