@@ -113,7 +113,12 @@ pub fn rejoin_quorum(
 ) -> Result<Vec<PathBuf>, MetadataCopyError> {
     let disk = &*environment.disk;
     let mut paths = config.log_dirs.iter().chain([&config.metadata_log_dir]);
-    let has_log = paths.any(|it| disk.exists(&it.join(metadata_partition().to_string())));
+    // An interrupted attempt may have renamed the log already.
+    let name = metadata_partition().to_string();
+    let has_log = paths.any(|it| {
+        disk.list(it)
+            .is_ok_and(|all| all.iter().any(|it| it.name.starts_with(&name)))
+    });
     if !has_log || !config.roles.controller || config.zookeeper.is_some() {
         return Err(MetadataCopyError::NoLog);
     }

@@ -100,9 +100,13 @@ fn rejoin(file: &Path, sources: SettingSources, output: &Output) -> Result<(), F
         Failure::new(code, error.to_string(), remedy)
     })?;
     let paths = Vec::from_iter(changed.iter().map(|it| it.display().to_string()));
-    let text = format!(
-        "moved the metadata log to a -stray directory in {}; start the node to join the quorum",
-        paths.join(", ")
-    );
+    let done = match paths.is_empty() {
+        true => "the metadata log was already set aside".to_owned(),
+        false => format!(
+            "moved the metadata log to a -stray directory in {}",
+            paths.join(", ")
+        ),
+    };
+    let text = format!("{done}; start the node to join the quorum");
     output.print_result(&text, &json!({"directories": paths}))
 }

@@ -167,6 +167,12 @@ impl Quorums {
         let properties = self.properties(member);
         let (config, environment) = offline_node(&mut self.fixture, member, &properties);
         node::rejoin_quorum(&config, &environment).expect("set aside");
+        // An interruption can leave only the renamed log.
+        self.fixture
+            .disk(member)
+            .remove_dir_all("/data/__cluster_metadata-0".as_ref())
+            .expect("it exists");
+        node::rejoin_quorum(&config, &environment).expect("it can be repeated");
         let files = self.fixture.disk(member).files_below("/data".as_ref());
         assert!(
             files
