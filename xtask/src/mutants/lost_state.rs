@@ -494,7 +494,7 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         }],
         Finder::Test {
             target: "clusters",
-            name: "all_volumes_end_the_wait",
+            name: "missing_only_until_it_returns",
         },
     ),
     (
@@ -527,16 +527,16 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
     ),
     (
         &[Mutant {
-            name: "lost state: a hole is forgotten at a roll",
+            name: "lost state: an append hides a shortened segment",
             edits: &[edit(
                 "storage/partition-log/src/append.rs",
-                "self.check_for_hole();",
-                "if !MUTATED { self.check_for_hole(); }",
+                "self.check_open_file(&*file, size)?;",
+                "if !MUTATED { self.check_open_file(&*file, size)?; }",
             )],
         }],
         Finder::Test {
             target: "logs",
-            name: "hole_between_unchecked_appends",
+            name: "append_does_not_fill_a_shortened",
         },
     ),
     (
@@ -558,13 +558,27 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "lost state: a deferred log leads before its rewind",
             edits: &[edit(
                 "broker/replicas/src/partitions/substitutes/rewinds.rs",
-                "image.is_in_recorded_term()",
-                "image.is_in_recorded_term() && !MUTATED",
+                "partition.awaits_rewind(*it)",
+                "partition.awaits_rewind(*it) && !MUTATED",
             )],
         }],
         Finder::Test {
             target: "clusters",
             name: "deferred_log_accepts_no_writes",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "lost state: the marker of a lost log is removed before its rewind",
+            edits: &[edit(
+                "broker/replicas/src/partitions/assignments.rs",
+                "if !awaits_rewind {",
+                "if MUTATED || !awaits_rewind {",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "rewind_survives_a_kill_without",
         },
     ),
 ];

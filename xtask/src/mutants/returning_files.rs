@@ -471,8 +471,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "files: a restart forgets that a tiered log has lost files",
             edits: &[edit(
                 "broker/replicas/src/partitions/last_resort.rs",
-                "state.log.ignore_lost_files();",
-                "if !MUTATED { state.log.ignore_lost_files(); }",
+                "partition.replicas.len() == 1",
+                "!MUTATED && partition.replicas.len() == 1",
             )],
         }],
         Finder::Test {

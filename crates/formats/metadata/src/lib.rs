@@ -45,7 +45,7 @@ pub use history::{COMPARES_LOGS_KEY, HistoryStamp, StampCheck, Term};
 pub use image::access::{AccessControl, AccessControlEntry, EntriesByPrincipal};
 pub use image::brokers::{
     BrokerRegistration, ControllerRegistration, Endpoint, FeatureRange, INCOMPLETE_DIRECTORY,
-    LOST_DIRECTORY, MIGRATING_DIRECTORY, SecurityProtocol, UNASSIGNED_DIRECTORY,
+    LOST_DIRECTORY, MIGRATING_DIRECTORY, SecurityProtocol, UNASSIGNED_DIRECTORY, blocks_leadership,
 };
 pub use image::configs::{Config, ConfigResource, ConfigResourceType};
 pub use image::hosts::{AddressRange, HostPattern, ParseRangeError};

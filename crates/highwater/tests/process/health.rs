@@ -235,6 +235,15 @@ fn rollback_is_not_accepted_while_partitions_wait_for_broker() {
         );
     };
     assert_rejected();
+    let (code, text) = run(
+        &first,
+        "cluster elect-leaders --all --type unclean --loss-max 0",
+        "",
+    );
+    assert!(
+        code != 0 && text.contains("ELIGIBLE_LEADERS_NOT_AVAILABLE"),
+        "{text}"
+    );
 
     // The broker returns, but its directory is offline.
     fs::remove_dir_all(&empty[0]).unwrap();

@@ -238,7 +238,9 @@ impl External for OsFile {
 
 impl File for OsFile {
     fn len(&self) -> io::Result<u64> {
-        Ok(self.file.metadata()?.len())
+        // Every append calls this. Unlike `fstat`, it reads no timestamps, which would make the next
+        // write update them. All other operations ignore the file position.
+        Ok(rustix::fs::seek(&self.file, rustix::fs::SeekFrom::End(0))?)
     }
 
     fn write_all_at(&self, parts: &[&[u8]], mut position: u64) -> io::Result<()> {

@@ -293,6 +293,7 @@ impl PartitionLog {
             0 => self.files.create(base, FileKind::Log)?,
             _ => self.files.open(base, FileKind::Log)?,
         };
+        self.check_open_file(&*file, size)?;
         let mut parts: Vec<&[u8]> = Vec::with_capacity(2 * batches.len());
         for prepared in batches {
             let bytes: &[u8] = prepared.batch.bytes();
@@ -407,7 +408,6 @@ impl PartitionLog {
     /// Seals the active segment: indexes its largest timestamp, writes its indexes and releases
     /// unused preallocated space.
     pub(crate) fn seal(&mut self) -> Result<(), LogError> {
-        self.check_for_hole();
         let Some(segment) = self.segments.last_mut() else {
             return Ok(());
         };

@@ -5,9 +5,10 @@
 
 use std::collections::BTreeMap;
 use std::io;
-use std::ops::Range;
+use std::ops::RangeBounds;
 use std::time::Duration;
 
+use environment::File;
 use types::{Instant, Offset};
 
 use crate::error::{IoContext as _, LogError};
@@ -58,7 +59,8 @@ impl SegmentCheck {
 impl PartitionLog {
     /// Returns a check of the segments with these indexes that can run without the partition lock.
     #[must_use]
-    pub fn segment_check(&self, indexes: Range<usize>) -> SegmentCheck {
+    pub fn segment_check(&self, indexes: impl RangeBounds<usize>) -> SegmentCheck {
+        let indexes = (indexes.start_bound().cloned(), indexes.end_bound().cloned());
         SegmentCheck {
             files: self.files.clone(),
             sizes: self.segments[indexes]
@@ -83,19 +85,37 @@ impl PartitionLog {
         let expected = segment.size + written;
         let found = self.files.disk().file_len(&path);
         if found.as_ref().is_ok_and(|it| *it == expected) {
-            if written == 0 {
-                return Ok(());
-            }
-            let checked = segment.size..expected;
-            self.check_for_hole();
-            if let Some(writer) = &mut self.writer {
-                (writer.next_file_check, writer.checked_bytes) = (now + CHECK_INTERVAL, checked);
+            if written > 0 {
+                writer.next_file_check = now + CHECK_INTERVAL;
             }
             return Ok(());
         }
-        // Releasing the reservation would change the length of the other file.
-        writer.reservation = None;
+        self.reject_active_file(found, expected)
+    }
+
+    /// Fails if the open `file` of the active segment has fewer than `size` bytes. A write would
+    /// restore its length with zeros, which no later check of the size could notice.
+    pub(crate) fn check_open_file(&mut self, file: &dyn File, size: u64) -> Result<(), LogError> {
+        match file.len() {
+            Ok(len) if len >= size => Ok(()),
+            found => self.reject_active_file(found, size),
+        }
+    }
+
+    /// Closes the active segment's file, and returns the error for its unexpected length.
+    fn reject_active_file(
+        &mut self,
+        found: io::Result<u64>,
+        expected: u64,
+    ) -> Result<(), LogError> {
+        if let Some(writer) = &mut self.writer {
+            // Releasing the reservation would change the length of the other file.
+            writer.reservation = None;
+        }
         self.release_files();
+        let path = self
+            .files
+            .path(&file_name(self.active_segment_base(), FileKind::Log));
         let checking = || format!("checking {}", path.display());
         let found = found.context(checking)?;
         let reason = format!("it has {found} bytes instead of {expected}");
@@ -120,39 +140,5 @@ impl PartitionLog {
             }
             _ => Ok(()),
         }
-    }
-
-    /// Marks the log as suspect if the active segment was shortened between its unchecked appends,
-    /// and returns whether it was. The next append is checked again.
-    pub fn check_for_hole(&mut self) -> bool {
-        let (Some(writer), Some(segment)) = (&mut self.writer, self.segments.last()) else {
-            return false;
-        };
-        writer.next_file_check = Instant::default();
-        let checked = std::mem::take(&mut writer.checked_bytes);
-        let has_hole =
-            !checked.is_empty() && checked.end < segment.size && self.is_hole(checked.start);
-        if has_hole {
-            self.flush_state.suspect_end = Some(self.log_end);
-        }
-        has_hole
-    }
-
-    /// Records a hole as a corrupt range (blocking), because a mere suspicion is not stored.
-    pub(crate) fn isolate_hole(&mut self) -> Result<(), LogError> {
-        if self.check_for_hole() {
-            self.flush_blocking()?;
-            self.scrub_segment(self.active_segment_base())?;
-        }
-        Ok(())
-    }
-
-    /// Returns whether the batch at `position` of the active segment is gone. An append to a
-    /// shortened file restores its length, and leaves zeros.
-    fn is_hole(&self, position: u64) -> bool {
-        // The base offset and the length, which is never zero.
-        let mut prefix = [0; 12];
-        let file = self.files.open(self.active_segment_base(), FileKind::Log);
-        file.is_ok_and(|it| it.read_exact_at(&mut prefix, position).is_ok()) && prefix == [0; 12]
     }
 }

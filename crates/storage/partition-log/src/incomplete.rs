@@ -89,11 +89,11 @@ impl PartitionLog {
 
     /// Records that the lost records were restored, or that no other replica can supply them.
     pub fn clear_lost_files(&mut self) -> Result<(), LogError> {
-        if std::mem::take(&mut self.has_lost_files) {
-            self.forget_removal();
-            self.files.remove(LOST_FILES_MARKER)?;
+        if !self.has_lost_files {
+            return Ok(());
         }
-        Ok(())
+        self.ignore_lost_files();
+        self.clear_ignored_lost_files()
     }
 
     /// Returns whether a compacted segment was replaced by an older one, which may revive deleted
@@ -118,15 +118,16 @@ impl PartitionLog {
 
     /// Like [`Self::clear_lost_files`], but only until the next start.
     pub fn ignore_lost_files(&mut self) {
-        self.has_lost_files = false;
+        (self.has_lost_files, self.has_ignored_marker) = (false, true);
+        self.forget_removal();
     }
 
     /// Makes [`Self::ignore_lost_files`] permanent.
     pub fn clear_ignored_lost_files(&mut self) -> Result<(), LogError> {
-        match self.has_lost_files {
-            true => Ok(()),
-            false => self.files.remove(LOST_FILES_MARKER),
+        if std::mem::take(&mut self.has_ignored_marker) && !self.has_lost_files {
+            self.files.remove(LOST_FILES_MARKER)?;
         }
+        Ok(())
     }
 
     /// Returns whether retention, `DeleteRecords` or the leader has ever advanced the start offset

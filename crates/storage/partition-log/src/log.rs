@@ -193,6 +193,8 @@ pub struct PartitionLog {
     pub(crate) previous_segments: Vec<Offset>,
     /// Whether segment files were lost. Another replica may still have their records.
     pub(crate) has_lost_files: bool,
+    /// Whether the `lost-files` marker remains after [`Self::ignore_lost_files`].
+    pub(crate) has_ignored_marker: bool,
     pub(crate) has_older_segment: bool,
     /// Whether the log was rebuilt from remote storage since it last lost files.
     pub(crate) is_rebuilt: bool,
@@ -216,8 +218,6 @@ pub(crate) struct AppendState {
     pub(crate) reservation: Option<Reservation>,
     /// When an append next checks that the segment's file is still in place.
     pub(crate) next_file_check: Instant,
-    /// The bytes of the append that was checked last.
-    pub(crate) checked_bytes: Range<u64>,
 }
 
 /// Tracks unflushed changes and the flush in flight.
@@ -383,7 +383,13 @@ impl PartitionLog {
     pub fn delete(&mut self, now: Instant) -> Result<(), LogError> {
         let due = now + self.config.file_delete_delay_ms;
         self.release_files();
-        if self.exists {
+        let is_emptied = |files: &LogFiles| {
+            files
+                .disk()
+                .list(&files.directory())
+                .is_ok_and(|it| it.is_empty())
+        };
+        if self.exists || is_emptied(&self.files) {
             let environment = &self.files.environment;
             let (partition, id) = (
                 &self.files.partition,
@@ -467,6 +473,7 @@ impl PartitionLog {
             is_incomplete: false,
             previous_segments: Vec::new(),
             has_lost_files: false,
+            has_ignored_marker: false,
             has_older_segment: false,
             is_rebuilt: false,
             was_start_advanced: false,

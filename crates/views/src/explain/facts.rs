@@ -127,7 +127,7 @@ impl PartitionSnapshot {
             .any(|it| matches!(it.kind.as_str(), "incomplete" | "corrupt"))
     }
 
-    /// Returns whether the last complete log is gone, so that no replica shows what it had.
+    /// Returns whether the last complete log is gone, in which case its end offset is unknown.
     pub(crate) fn lacks_last_log(&self) -> bool {
         let mut warnings = self.replicas.values().flat_map(|it| &it.set_aside);
         let state = &self.state;

@@ -90,7 +90,8 @@ fn rebuilding_followers_can_repair_corrupt_leader() {
     for policy in ["delete", "compact"] {
         let mut fixture = fixture_without_first_segments(policy);
         [1, 2].into_iter().for_each(|it| stall_copy(&fixture, it));
-        start_with_corrupt_leader(&mut fixture, 2, (LEADER_EPOCH_BYTE, 0));
+        (0..3).for_each(|it| fixture.start_node(it));
+        fixture.run_for_secs(25);
         for follower in [1, 2] {
             assert!(
                 fixture.disk(follower).exists(&incomplete_copy_marker()),
@@ -98,8 +99,13 @@ fn rebuilding_followers_can_repair_corrupt_leader() {
             );
             fixture.cluster.crash(follower, Crash::Process);
             fixture.disk(follower).clear_faults();
-            fixture.start_node(follower);
         }
+        // The repair needs the previous segments that the followers find after their restart.
+        fixture
+            .disk(0)
+            .flip_bit(&segment_path(2), LEADER_EPOCH_BYTE, 0)
+            .unwrap();
+        [1, 2].into_iter().for_each(|it| fixture.start_node(it));
         assert_cluster_recovers(&mut fixture);
     }
 }

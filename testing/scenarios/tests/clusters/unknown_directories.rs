@@ -124,6 +124,22 @@ fn leader_without_a_directory_waits_with_old_metadata() {
 }
 
 #[test]
+fn directory_is_missing_only_until_it_returns() {
+    let fixture = &mut start(OLD_METADATA);
+    // A partition without a leader keeps the broker from joining all its ISRs.
+    fixture.stop_node(LAST_LEADER);
+    [1, 2].into_iter().for_each(|it| fixture.stop_node(it));
+    for (directories, missing) in [("/data", 1), ("/data,/b", 0)] {
+        use_directories(fixture, LAST_LEADER, directories);
+        fixture.start_node(LAST_LEADER);
+        fixture.run_for_secs(5);
+        let history = fixture.image().directory_history(broker_id(LAST_LEADER));
+        assert_eq!(history.missing_directories.len(), missing);
+        fixture.stop_node(LAST_LEADER);
+    }
+}
+
+#[test]
 fn leader_without_its_log_waits_with_old_metadata() {
     let fixture = &mut start(OLD_METADATA);
     stop_replicas(fixture);

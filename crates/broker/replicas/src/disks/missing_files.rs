@@ -1,7 +1,7 @@
 //! Handles files that disappear from an open log, or are shortened. Their records are repaired
 //! like corrupt ones.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, VecDeque};
 use std::sync::Arc;
 
 use protocol::ErrorCode;
@@ -15,7 +15,13 @@ use crate::{PartitionKey, Replicas, locked};
 
 /// The logs that wait to be compared with their directories. A leaf lock.
 #[derive(Debug, Default)]
-pub struct FileCheckQueue(Mutex<BTreeSet<PartitionKey>>);
+pub struct FileCheckQueue(Mutex<Queue>);
+
+#[derive(Debug, Default)]
+struct Queue {
+    order: VecDeque<PartitionKey>,
+    keys: BTreeSet<PartitionKey>,
+}
 
 impl FileCheckQueue {
     /// Adds logs, and returns whether the caller must start to check them.
@@ -23,23 +29,30 @@ impl FileCheckQueue {
         if keys.is_empty() {
             return false;
         }
-        let mut queue = locked(&self.0);
-        let was_idle = queue.is_empty();
-        queue.extend(keys);
+        let queue = &mut *locked(&self.0);
+        let was_idle = queue.order.is_empty();
+        queue
+            .order
+            .extend(keys.into_iter().filter(|it| queue.keys.insert(*it)));
         was_idle
+    }
+
+    /// Removes the log that has waited longest. Also returns whether others remain.
+    fn pop(&self) -> Option<(PartitionKey, bool)> {
+        let mut queue = locked(&self.0);
+        let key = queue.order.pop_front()?;
+        queue.keys.remove(&key);
+        Some((key, !queue.order.is_empty()))
     }
 }
 
 impl Replicas {
     /// Checks the next queued log (blocking), and returns whether the caller must continue.
     pub fn check_next_files(&self, cx: &mut Context<'_>) -> bool {
-        let (next, has_more) = {
-            let mut queue = locked(&self.file_checks.0);
-            (queue.pop_first(), !queue.is_empty())
+        let Some((key, has_more)) = self.file_checks.pop() else {
+            return false;
         };
-        if let Some(key) = next {
-            self.isolate_missing_files(cx, key);
-        }
+        self.isolate_missing_files(cx, key);
         has_more
     }
 
@@ -55,11 +68,7 @@ impl Replicas {
                 .ok_or(ErrorCode::OffsetNotAvailable)?
                 .log;
             let has_remote_part = log.log_start_offset() < log.local_start_offset();
-            (
-                log.segment_check(0..log.segment_count()),
-                log.is_suspect(),
-                has_remote_part,
-            )
+            (log.segment_check(..), log.is_suspect(), has_remote_part)
         };
         if segments.finds_loss().unwrap_or(true) {
             cx.effects.check_files(hosted);
@@ -133,5 +142,23 @@ impl Replicas {
         if hosted.needs_repair() {
             cx.effects.repairs.push(Arc::clone(&hosted));
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use types::{PartitionIndex, TopicId};
+
+    use super::*;
+
+    #[test]
+    fn log_that_fails_repeatedly_does_not_delay_the_others() {
+        let [first, second] = [0, 1].map(|it| (TopicId::ZERO, PartitionIndex(it)));
+        let queue = FileCheckQueue::default();
+        assert!(queue.extend(vec![first, second]));
+        assert_eq!(queue.pop(), Some((first, true)));
+        assert!(!queue.extend(vec![first, second]));
+        assert_eq!(queue.pop(), Some((second, true)));
+        assert_eq!(queue.pop(), Some((first, false)));
     }
 }

@@ -30,6 +30,7 @@ impl Replicas {
     pub fn apply(&self, cx: &mut Context<'_>, image: &Image, delta: &Delta) {
         self.apply_configs(cx, image, delta);
         self.substitutes.apply(self.shared.id, image, delta);
+        let abandoned_rewinds = self.substitutes.set_controller(image.is_in_recorded_term());
         for (id, removal) in &delta.removed_topics {
             self.host_deferred_replicas(cx, image, &removal.last_state);
             let cause = match removal.cause {
@@ -51,6 +52,17 @@ impl Replicas {
             }
             for &index in change.absent_partitions.keys() {
                 self.stop_hosting(cx, *id, index, Removal::Unconfirmed);
+            }
+        }
+        for (id, index) in abandoned_rewinds {
+            if let Some(after) = image
+                .topics()
+                .by_id(id)
+                .and_then(|it| it.partitions.get(&index))
+                .cloned()
+            {
+                let before = Some(Arc::clone(&after));
+                self.apply_partition(cx, image, id, index, &PartitionChange { before, after });
             }
         }
         if !delta.brokers.is_empty() {
@@ -203,11 +215,18 @@ impl Replicas {
                 cx.effects.note_disk_failure(hosted, &error);
                 false
             });
-        self.substitutes.update(local, hosted, image, partition);
+        self.substitutes.update(local, hosted, partition);
         self.substitutes.check_branch(local, hosted, partition);
+        let awaits_rewind = self.substitutes.awaits_rewind(key, partition);
+        // Until the rewind, a restart needs the marker if the substitutes could not be saved.
+        if !awaits_rewind {
+            let confirmed = hosted.lock().confirm_loss(partition);
+            if let Err(error) = confirmed {
+                cx.effects.note_disk_failure(hosted, &error);
+            }
+        }
         // A deferred log is elected before it is opened. Groups would skip its new records.
-        must_decline
-            || partition.leader == local && self.substitutes.awaits_rewind(key, image, partition)
+        must_decline || partition.leader == local && awaits_rewind
     }
 
     /// Updates what heartbeats report about a replica that has just applied `change`.

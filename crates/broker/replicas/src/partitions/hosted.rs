@@ -310,7 +310,7 @@ impl HostedPartition {
                 (hosted.unclean_epoch, hosted.checked_leader) = (epoch, None);
             }
             hosted.needs_remote_recovery &= is_leader;
-            let assigned = if is_leader && epoch > before {
+            let assigned = if is_leader && (epoch > before || !was_leader) {
                 hosted.needs_remote_recovery |= hosted.may_lack_uploaded_records(assignment);
                 let assigned = hosted.log.assign_epoch(epoch);
                 assigned.map(|()| hosted.needs_remote_recovery)

@@ -38,15 +38,11 @@ impl Replicas {
             || (is_leader && state.is_last_resort_leader)
             || (is_leader && !self.can_block_leadership(image))
         {
-            if registration.replicas == [id]
+            state.is_rewound |= registration.replicas == [id]
                 && state.waits_for_remote_storage()
-                && !state.log.was_removed()
-            {
-                // The marker stays until the log has been compared with the uploaded records.
-                state.is_rewound = true;
-                state.log.ignore_lost_files();
-            }
-            return state.log.clear_lost_files().map(|()| false);
+                && !state.log.was_removed();
+            state.log.ignore_lost_files();
+            return Ok(false);
         }
         state.is_last_resort_leader &= !registration.has_leader();
         state.check_last_resort(id, image, registration);
@@ -70,21 +66,23 @@ impl PartitionState {
         image: &Image,
         partition: &PartitionRegistration,
     ) {
-        let is_intact = |&id: &BrokerId| {
-            let location = image.broker(id).zip(partition.directory(id));
-            // A withdrawal ends when the partition has no leader.
-            id != local
-                && !partition.adding_replicas.contains(&id)
-                && location.is_some_and(|(broker, directory)| {
-                    broker.is_active()
-                        && (directory == LOST_DIRECTORY || broker.has_online_directory(directory))
-                })
-        };
         self.is_last_resort_leader |= self.log.has_lost_files()
             && !partition.has_leader()
             && is_known_incomplete(image, partition, local)
             && self.accepts_election(image)
-            && (image.controller_compares_logs() || !partition.replicas.iter().any(is_intact));
+            && (image.controller_compares_logs() || !has_intact_peer(image, partition, local));
+    }
+
+    /// Removes the marker of a lost log that may lead. The only replica of a tiered partition keeps
+    /// it until the log has been compared with the uploaded records.
+    pub(super) fn confirm_loss(
+        &mut self,
+        partition: &PartitionRegistration,
+    ) -> Result<(), LogError> {
+        match partition.replicas.len() == 1 && self.waits_for_remote_storage() {
+            true => Ok(()),
+            false => self.log.clear_ignored_lost_files(),
+        }
     }
 
     /// Returns whether the election of an incomplete log follows from a comparison, or from the
@@ -92,6 +90,21 @@ impl PartitionState {
     fn accepts_election(&self, image: &Image) -> bool {
         image.controller_compares_logs() || self.settings.topic.unclean_leader_election_enable
     }
+}
+
+/// Returns whether another replica is live, and neither new nor known to lack files.
+fn has_intact_peer(image: &Image, partition: &PartitionRegistration, local: BrokerId) -> bool {
+    let peers = partition
+        .replicas
+        .iter()
+        .filter(|it| **it != local && !partition.adding_replicas.contains(it));
+    peers
+        .filter_map(|&id| image.broker(id).zip(partition.directory(id)))
+        .any(|(broker, directory)| {
+            // A withdrawal ends when the partition has no leader.
+            broker.is_active()
+                && (directory == LOST_DIRECTORY || broker.has_online_directory(directory))
+        })
 }
 
 /// Returns whether the metadata shows that a replica lacks records.
@@ -103,5 +116,53 @@ pub(crate) fn is_known_incomplete(
     match image.level().has_directories() {
         true => partition.directory(id) == Some(INCOMPLETE_DIRECTORY),
         false => !partition.counts_as_complete(id),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use metadata::records::RegisterBrokerRecord;
+    use metadata::{Record, replay};
+    use types::{ControllerEpoch, DirectoryId, Offset};
+
+    use super::*;
+
+    #[test]
+    fn fenced_failed_or_new_peer_is_not_intact() {
+        let [online, failed] = [1000, 1001].map(DirectoryId::from_u128);
+        let (local, peer) = (BrokerId(1), BrokerId(2));
+        for (fenced, directory, is_new, is_intact) in [
+            (false, online, false, true),
+            (false, LOST_DIRECTORY, false, true),
+            (true, online, false, false),
+            (false, failed, false, false),
+            (false, INCOMPLETE_DIRECTORY, false, false),
+            (false, online, true, false),
+        ] {
+            let record = RegisterBrokerRecord {
+                broker_id: peer.0,
+                fenced,
+                log_dirs: vec![online],
+                ..RegisterBrokerRecord::default()
+            };
+            let (image, _) = replay(
+                &Image::empty(),
+                Offset(1),
+                ControllerEpoch(1),
+                &[Record::RegisterBroker(record)],
+            )
+            .unwrap();
+            let partition = PartitionRegistration {
+                replicas: [local, peer].into_iter().collect(),
+                directories: [INCOMPLETE_DIRECTORY, directory].into_iter().collect(),
+                adding_replicas: is_new.then_some(peer).into_iter().collect(),
+                ..PartitionRegistration::default()
+            };
+            assert_eq!(
+                has_intact_peer(&image, &partition, local),
+                is_intact,
+                "{partition:?}"
+            );
+        }
     }
 }

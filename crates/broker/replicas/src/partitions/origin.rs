@@ -5,10 +5,12 @@ use std::sync::Arc;
 
 use metadata::{
     DirectoryAge, HistoryStamp, INCOMPLETE_DIRECTORY, Image, LOST_DIRECTORY, PartitionRegistration,
-    StampCheck,
+    StampCheck, blocks_leadership,
 };
 use partition_log::{EndPosition, LogDirectory, LogError, PartitionLog, Recovery, RunId};
-use types::{BrokerEpoch, BrokerId, DirectoryId, LeaderEpoch, LogVersion, Offset, TopicPartition};
+use types::{
+    BrokerEpoch, BrokerId, DirectoryId, LeaderEpoch, LogVersion, Offset, TopicId, TopicPartition,
+};
 
 use super::PartitionState;
 use super::opening::NewReplica;
@@ -63,6 +65,15 @@ impl Origins<'_> {
             }),
             original => original.is_some_and(|id| !self.is_absent(id)),
         }
+    }
+
+    /// Returns the topic ID of a local replica, and its directory in the metadata.
+    fn assignment(&self, name: &TopicPartition) -> Option<(TopicId, DirectoryId)> {
+        let topic = self.image.topic(name.topic.as_str())?;
+        Some((
+            topic.id,
+            topic.partition(name.partition)?.directory(self.local)?,
+        ))
     }
 
     fn has_missed_run(&self, directory: &LogDirectory) -> bool {
@@ -123,7 +134,7 @@ impl Origins<'_> {
 
     /// Drops the checkpoint entries that a directory has kept from an earlier use, for the logs
     /// that an operator has since moved to it.
-    fn forget_stale_checkpoints(&self, image: &Image) {
+    fn forget_stale_checkpoints(&self) {
         // Replaced checkpoints were copied together with the logs.
         let is_affected =
             |it: &&LogDirectory| self.is_stale(it) && !it.restart().has_replaced_files();
@@ -131,10 +142,9 @@ impl Origins<'_> {
             let moved =
                 BTreeSet::from_iter(directory.listed_directories().iter().filter_map(|it| {
                     let name = &it.partition;
-                    let topic = image.topic(name.topic.as_str())?;
-                    let assigned = topic.partition(name.partition)?.directory(self.local)?;
+                    let (topic, assigned) = self.assignment(name)?;
                     directory
-                        .has_log_from(name, topic.id, assigned)
+                        .has_log_from(name, topic, assigned)
                         .then_some(name)
                 }));
             if !moved.is_empty()
@@ -176,19 +186,20 @@ impl Origins<'_> {
     fn may_lack_withdrawn_log(&self, partition: &PartitionRegistration) -> bool {
         let directories = self.directories.iter().flatten();
         LogDirectory::lack_one_of_last_run(directories.clone()).unwrap_or_else(|| {
-            // Assuming a loss costs nothing if another replica can lead.
+            // Earlier releases do not store the number of directories. Treating the log as lost is
+            // harmless if another complete replica can lead.
             let has_successor = partition.replicas.iter().any(|&id| {
                 partition.counts_as_complete(id)
-                    && !matches!(
-                        partition.directory(id),
-                        Some(LOST_DIRECTORY | INCOMPLETE_DIRECTORY)
-                    )
+                    && !partition.directory(id).is_some_and(blocks_leadership)
             });
             // A directory that has caused a withdrawal has at least one withdrawn log.
-            let mut assigned = directories
-                .flat_map(LogDirectory::listed_directories)
-                .filter_map(|it| assigned_directory(&self.image, &it.partition, self.local));
-            has_successor || assigned.all(|it| it != LOST_DIRECTORY)
+            has_successor
+                || !self.substitutes.had_withdrawn_log.get_or_init(|| {
+                    directories
+                        .flat_map(LogDirectory::listed_directories)
+                        .filter_map(|it| self.assignment(&it.partition))
+                        .any(|(_, it)| it == LOST_DIRECTORY)
+                })
         })
     }
 
@@ -330,7 +341,7 @@ impl Replicas {
     /// opened.
     pub fn check_directories(&self, image: &Image) {
         let directories = self.directories.lock();
-        self.origins(&directories).forget_stale_checkpoints(image);
+        self.origins(&directories).forget_stale_checkpoints();
         let mut undeleted = BTreeSet::new();
         for directory in directories.iter().flatten() {
             let is_rolled_back = is_rolled_back(directory, image);
@@ -384,13 +395,6 @@ impl PartitionState {
     pub(crate) fn may_lack_flushed_records(&self) -> bool {
         self.log.was_removed() || self.log.has_lost_files() && self.origin != LogOrigin::Recreated
     }
-}
-
-fn assigned_directory(image: &Image, name: &TopicPartition, id: BrokerId) -> Option<DirectoryId> {
-    image
-        .topic(name.topic.as_str())?
-        .partition(name.partition)?
-        .directory(id)
 }
 
 /// Returns whether an election may rely on the log of a starting broker. Such a broker is in the

@@ -8,6 +8,7 @@ mod file;
 mod rewinds;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::OnceLock;
 
 use metadata::{ACCEPTED_LOGS_SETTING, ConfigResource, Delta, Image, PartitionRegistration};
 use partition_log::{EndPosition, LogDirectory};
@@ -108,6 +109,8 @@ pub(crate) struct Substitutes {
     state: Mutex<State>,
     /// Held while the files are written.
     write_lock: Mutex<()>,
+    /// Whether any log that was present at startup had withdrawn.
+    pub(super) had_withdrawn_log: OnceLock<bool>,
 }
 
 #[derive(Debug, Default)]
@@ -122,6 +125,8 @@ struct State {
     returned: BTreeSet<PartitionKey>,
     /// The leader epochs in which this run has requested rewinds.
     rewinds: BTreeMap<PartitionKey, LeaderEpoch>,
+    /// Whether the active controller records rewinds. Kafka and earlier releases do not.
+    are_rewinds_recorded: bool,
     /// Whether any metadata has been applied.
     has_metadata: bool,
     /// Whether the files are outdated.
@@ -236,7 +241,6 @@ impl Substitutes {
         &self,
         local: BrokerId,
         hosted: &HostedPartition,
-        image: &Image,
         partition: &PartitionRegistration,
     ) {
         let key = (hosted.topic_id, hosted.name.partition);
@@ -271,7 +275,7 @@ impl Substitutes {
         if is_sole || partition.has_leader() {
             locked(&self.state).add_loss(key, substitute);
         }
-        let is_pending = !partition.has_leader() || self.awaits_rewind(key, image, partition);
+        let is_pending = !partition.has_leader() || self.awaits_rewind(key, partition);
         self.set_pending(key, is_pending.then_some(substitute));
     }
 

@@ -12,6 +12,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use environment::CallError;
 use metadata::{
     Delta, INCOMPLETE_DIRECTORY, Image, LOST_DIRECTORY, PartitionChange, PartitionRegistration,
+    blocks_leadership,
 };
 use protocol::ErrorCode;
 use protocol::messages::assign_replicas_to_dirs::request::{
@@ -165,12 +166,11 @@ impl Replicas {
         change: &PartitionChange,
     ) {
         let (id, after) = (self.shared.id, &change.after);
-        let is_placeholder = |it: &DirectoryId| [LOST_DIRECTORY, INCOMPLETE_DIRECTORY].contains(it);
         if !after.has_leader()
             && !image.is_in_recorded_term()
             && let Some(before) = change.before.as_ref().and_then(|it| it.directory(id))
-            && is_placeholder(&before)
-            && let Some(real) = after.directory(id).filter(|it| !is_placeholder(it))
+            && blocks_leadership(before)
+            && let Some(real) = after.directory(id).filter(|it| !blocks_leadership(*it))
         {
             let mut state = locked(&self.directory_assignments.state);
             if state.blocked_directory(key).is_none() && !state.moved.contains_key(&key) {

@@ -109,8 +109,9 @@ pub(super) fn heartbeat_record(
     })
 }
 
-/// Returns the directories of earlier runs that `request` lacks. They are unknown if the broker was
-/// imported from ZooKeeper, or if its directories may have been emptied.
+/// Returns the directories of earlier runs that `request` lacks. The result includes
+/// [`UNASSIGNED_DIRECTORY`] if logs may be missing from an unknown directory: after an import from
+/// ZooKeeper, or if the directories may have been emptied.
 fn missing_directories(
     request: &BrokerRegistrationRequest,
     predecessor: &BrokerRegistration,
@@ -128,7 +129,8 @@ fn missing_directories(
     Vec::from_iter(missing)
 }
 
-/// Returns whether the directories show no earlier run, as also after a crash of Kafka.
+/// Returns whether the directories have no record of an earlier run. That is true of new
+/// directories, and of those that Kafka has left after a crash.
 fn looks_new(request: &BrokerRegistrationRequest) -> bool {
     request.previous_broker_epoch == Some(BrokerEpoch::NONE)
         && request

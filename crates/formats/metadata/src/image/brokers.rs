@@ -86,7 +86,7 @@ impl BrokerRegistration {
     /// [`INCOMPLETE_DIRECTORY`] count as offline.
     #[must_use]
     pub fn has_online_directory(&self, directory: DirectoryId) -> bool {
-        if matches!(directory, LOST_DIRECTORY | INCOMPLETE_DIRECTORY) {
+        if blocks_leadership(directory) {
             return false;
         }
         // A running broker has an online directory, so an empty list means that it does not report
@@ -130,6 +130,12 @@ pub const LOST_DIRECTORY: DirectoryId = DirectoryId::from_u128(2);
 /// never elects it.
 pub const INCOMPLETE_DIRECTORY: DirectoryId =
     DirectoryId::from_u128(u128::from_be_bytes(*b"incomplete-copy."));
+
+/// Returns whether `directory` is a placeholder for a replica that must not be elected.
+#[must_use]
+pub fn blocks_leadership(directory: DirectoryId) -> bool {
+    matches!(directory, LOST_DIRECTORY | INCOMPLETE_DIRECTORY)
+}
 
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ControllerRegistration {

@@ -128,7 +128,8 @@ impl LogDirectory {
                 .is_some_and(|it| it.id < run || it.id == run && !it.is_stopping)
     }
 
-    /// Returns whether `directories` lack one of their last run, or `None` if that is unknown.
+    /// Returns whether a directory of the last run is not among `directories`, or `None` if that
+    /// run did not store their number.
     pub fn lack_one_of_last_run<'a>(
         directories: impl Iterator<Item = &'a Self> + Clone,
     ) -> Option<bool> {

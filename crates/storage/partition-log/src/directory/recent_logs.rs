@@ -127,7 +127,9 @@ impl DirectoryState {
             }
             let file = disk.open(path, OpenMode::Create)?;
             file.write_all_at(&[bytes], 0)?;
-            file.set_len(bytes.len() as u64)
+            file.set_len(bytes.len() as u64)?;
+            *written = bytes.len();
+            Ok(())
         })
     }
 

@@ -335,6 +335,9 @@ fn directory_without_files_is_not_a_log() {
     fixture.disk.create_dir_all(&log_path()).unwrap();
     fixture.open();
     assert!(!fixture.log().exists());
+    let now = fixture.now.instant;
+    fixture.log().delete(now).unwrap();
+    assert!(!fixture.disk.exists(&log_path()));
 }
 
 #[test]
@@ -373,23 +376,12 @@ fn segment_that_ends_inside_a_batch_is_repaired() {
 }
 
 #[test]
-fn hole_between_unchecked_appends_is_found_without_another_check() {
-    let endings: [fn(&mut Fixture); 3] = [
-        |it| _ = it.log().check_for_hole(),
-        |it| fill(it, 40),
-        Fixture::restart_clean,
-    ];
-    for (index, end) in endings.into_iter().enumerate() {
-        let mut fixture = Fixture::new(small_config());
-        fixture.append(0, &["a"]);
-        fixture
-            .disk
-            .set_content(&segment_path(0, "log"), Vec::new());
-        fixture.append(0, &["b"]);
-        end(&mut fixture);
-        assert!(
-            fixture.log().is_suspect() || !fixture.log().corrupt_ranges().is_empty(),
-            "{index}"
-        );
-    }
+fn append_does_not_fill_a_shortened_segment_with_zeros() {
+    let (mut fixture, path) = (Fixture::new(small_config()), segment_path(0, "log"));
+    fixture.append(0, &["a"]);
+    let content = fixture.disk.content(&path);
+    fixture.append(0, &["b"]);
+    fixture.disk.set_content(&path, content.clone());
+    assert!(fixture.try_append(0, &["c"]).unwrap_err().is_missing_file());
+    assert_eq!(fixture.disk.content(&path), content);
 }

@@ -31,17 +31,21 @@ pub(super) fn waits_for_intact_replica(fixture: &mut Fixture<'_>) -> Result<(), 
     for id in [0, 1] {
         start_and_await_unfencing(fixture, id)?;
     }
-    fixture
-        .cluster
-        .run_command(&[
+    let elect = |limit| {
+        fixture.cluster.run_command(&[
             "cluster",
             "elect-leaders",
             "--all",
             "--type",
             "unclean",
-            "--accept-loss",
-        ])?
-        .require_success()?;
+            limit,
+        ])
+    };
+    let rejected = elect("--loss-max=0")?;
+    if !String::from_utf8_lossy(&rejected.stderr).contains("a complete log is unavailable") {
+        return Err("--loss-max has not rejected an unknown loss".into());
+    }
+    elect("--accept-loss")?.require_success()?;
     fixture.wait_for_isr(&[0, 1, HIGHWATER_BROKER])?;
     fixture.verify_records()?;
     logs_are_identical(fixture)

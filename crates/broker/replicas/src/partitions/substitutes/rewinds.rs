@@ -1,6 +1,6 @@
 //! Asks the controller to rewind the partitions whose last complete log has a substitute.
 
-use metadata::{Image, PartitionRegistration};
+use metadata::PartitionRegistration;
 use protocol::messages::broker_heartbeat::RewoundPartition;
 use types::BrokerId;
 
@@ -43,16 +43,29 @@ impl Substitutes {
         }
     }
 
-    /// Returns whether the controller has yet to record a rewind. Kafka and earlier releases
-    /// never record one.
+    /// Returns whether the controller is going to record a requested rewind.
     pub(in crate::partitions) fn awaits_rewind(
         &self,
         key: PartitionKey,
-        image: &Image,
         partition: &PartitionRegistration,
     ) -> bool {
-        let requested = locked(&self.state).rewinds.get(&key).copied();
-        requested.is_some_and(|it| partition.awaits_rewind(it)) && image.is_in_recorded_term()
+        let state = locked(&self.state);
+        state.are_rewinds_recorded
+            && state
+                .rewinds
+                .get(&key)
+                .is_some_and(|it| partition.awaits_rewind(*it))
+    }
+
+    /// Sets whether the active controller records rewinds, and returns the partitions that must
+    /// stop waiting for one.
+    pub(in crate::partitions) fn set_controller(&self, records_rewinds: bool) -> Vec<PartitionKey> {
+        let mut state = locked(&self.state);
+        let were_recorded = std::mem::replace(&mut state.are_rewinds_recorded, records_rewinds);
+        match were_recorded && !records_rewinds {
+            true => state.rewinds.keys().copied().collect(),
+            false => Vec::new(),
+        }
     }
 }
 
@@ -74,5 +87,28 @@ impl Replicas {
             is_due || !partition.has_leader()
         });
         due
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use types::{LeaderEpoch, PartitionIndex, TopicId};
+
+    use super::*;
+
+    #[test]
+    fn wait_ends_under_a_controller_that_records_no_rewinds() {
+        let (substitutes, key) = (Substitutes::default(), (TopicId::ZERO, PartitionIndex(0)));
+        let partition = PartitionRegistration {
+            leader_epoch: LeaderEpoch(3),
+            ..PartitionRegistration::default()
+        };
+        locked(&substitutes.state)
+            .rewinds
+            .insert(key, partition.leader_epoch);
+        for (records_rewinds, released) in [(true, vec![]), (false, vec![key]), (false, vec![])] {
+            assert_eq!(substitutes.set_controller(records_rewinds), released);
+            assert_eq!(substitutes.awaits_rewind(key, &partition), records_rewinds);
+        }
     }
 }

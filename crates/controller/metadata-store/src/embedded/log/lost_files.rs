@@ -21,11 +21,7 @@ const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 impl MetadataLog {
     pub(crate) fn has_lost_files(&self) -> bool {
         self.has_lost_segments
-            || self
-                .log
-                .segment_check(0..self.log.segment_count())
-                .finds_loss()
-                .unwrap_or(false)
+            || self.log.segment_check(..).finds_loss().unwrap_or(false)
             || self.checkpoints.is_latest_lost(&*self.disk)
     }
 
@@ -46,11 +42,7 @@ impl MetadataLog {
         now: Now,
     ) -> Result<(), LogError> {
         let failed = |error| LogError::storage("writing a snapshot of the metadata", error);
-        self.has_lost_segments |= self
-            .log
-            .segment_check(0..self.log.segment_count())
-            .finds_loss()
-            .unwrap_or(false);
+        self.has_lost_segments |= self.log.segment_check(..).finds_loss().unwrap_or(false);
         self.log.isolate_missing_files(now)?;
         self.snapshot_is_corrupt = snapshot.offset > Offset::ZERO;
         if self.snapshot_is_corrupt
