@@ -581,4 +581,18 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "rewind_survives_a_kill_without",
         },
     ),
+    (
+        &[Mutant {
+            name: "lost state: an older segment of the same size goes unnoticed",
+            edits: &[edit(
+                "storage/partition-log/src/last_batch.rs",
+                "found != batch.base_offset",
+                "!MUTATED && found != batch.base_offset",
+            )],
+        }],
+        Finder::Test {
+            target: "logs",
+            name: "older_segment_of_the_same_size",
+        },
+    ),
 ];

@@ -281,21 +281,7 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         }],
         Finder::Test {
             target: "clusters",
-            name: "zeros_in_unflushed",
-        },
-    ),
-    (
-        &[Mutant {
-            name: "copies: an append hides a shortened file",
-            edits: &[edit(
-                "storage/partition-log/src/file_checks.rs",
-                "prefix == [0; 12]",
-                "prefix == [0; 12] && !MUTATED",
-            )],
-        }],
-        Finder::Test {
-            target: "clusters",
-            name: "zeros_in_unflushed",
+            name: "unflushed_records_that_disappear",
         },
     ),
     (

@@ -181,8 +181,8 @@ pub(super) const MUTANTS: &[Mutant] = &[
         name: "KAFKA-7415: a new leader does not record its epoch",
         edits: &[edit(
             "broker/replicas/src/partitions/hosted.rs",
-            "if is_leader && epoch > before {",
-            "if is_leader && epoch > before && !MUTATED {",
+            "(epoch > before || !was_leader)",
+            "(epoch > before || !was_leader) && !MUTATED",
         )],
     },
     Mutant {

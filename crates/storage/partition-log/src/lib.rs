@@ -41,6 +41,7 @@ mod former_branch;
 mod incomplete;
 mod index;
 mod invariants;
+mod last_batch;
 mod listing;
 mod log;
 mod lost_segments;

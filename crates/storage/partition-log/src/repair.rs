@@ -411,6 +411,7 @@ impl PartitionLog {
             .find(|segment| segment.base == base)
         {
             segment.size = segment.size.max(end);
+            segment.last_batch = None;
             // The indexes lack entries for the repaired range, so rebuild them on next use. The
             // active segment keeps its indexes, which are merely sparser there.
             segment.needs_index_rebuild |= last != Some(base);

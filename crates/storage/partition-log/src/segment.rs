@@ -9,6 +9,7 @@ use crate::config::LogConfig;
 use crate::error::LogError;
 use crate::files::LogFiles;
 use crate::index::{Entry as _, Index, OffsetEntry, TimeEntry};
+use crate::last_batch::LastBatch;
 use crate::names::FileKind;
 
 /// Maximum number of index entries buffered in memory. They cover about 16 MiB at the default index
@@ -41,6 +42,8 @@ pub(crate) struct Segment {
     pub(crate) first_timestamp: Option<Timestamp>,
     /// Largest timestamp in the segment. `None` until it is read.
     pub(crate) max_timestamp: Option<MaxTimestamp>,
+    /// `None` unless this run has indexed the batch, or has found it in the segment list.
+    pub(crate) last_batch: Option<LastBatch>,
     pub(crate) offset_index: Index<OffsetEntry>,
     pub(crate) time_index: Index<TimeEntry>,
     /// Whether the indexes are missing or invalid, and must be rebuilt before use.
@@ -67,6 +70,7 @@ impl Segment {
                 timestamp: Timestamp::NONE,
                 offset: base,
             }),
+            last_batch: None,
             offset_index: Index::default(),
             time_index: Index::default(),
             needs_index_rebuild: false,
@@ -140,6 +144,10 @@ impl Segment {
         }
         self.bytes_since_entry += bytes;
         self.size += bytes;
+        self.last_batch = Some(LastBatch {
+            position,
+            base_offset: header.base_offset,
+        });
     }
 
     /// Adds the largest timestamp to the time index, unless it is already there.
@@ -291,6 +299,7 @@ impl Segment {
         // Cache the last entry, because the next append compares its timestamp with it.
         self.time_index.last(times)?;
         self.size = position;
+        self.last_batch = None;
         self.bytes_since_entry = 0;
         if position == 0 {
             self.first_timestamp = None;

@@ -128,7 +128,7 @@ impl PartitionLog {
             true => self.read_list(SEGMENT_LIST_FILE)?,
             false => Vec::new(),
         };
-        let mut sizes = parse_sizes(&content);
+        let mut sizes = self.load_sizes(&content);
         self.segment_list_version = ListVersion {
             first_base: sizes.keys().next().copied().unwrap_or_default(),
             active_base: sizes.keys().next_back().copied().unwrap_or_default(),
@@ -168,6 +168,16 @@ impl PartitionLog {
         // This makes the list outdated, so that the next start does not repeat the recovery.
         self.replacement_count += u64::from(!comparison.suspect.is_empty());
         Ok(comparison)
+    }
+
+    /// Parses a list. Another version of a segment with the same size counts as a larger one.
+    fn load_sizes(&mut self, content: &[u8]) -> BTreeMap<Offset, ListedSizes> {
+        let mut sizes = parse_sizes(content);
+        let listed_size = |base| sizes.get(&base).map(|it| it.log);
+        for base in self.load_last_batches(&String::from_utf8_lossy(content), listed_size) {
+            sizes.entry(base).and_modify(|it| it.log = 0);
+        }
+        sizes
     }
 
     fn compare_segments(
@@ -247,7 +257,7 @@ impl PartitionLog {
     /// Adds the segments whose missing records have returned to `comparison`, and their former
     /// sizes to `sizes`.
     fn compare_returned_segments(
-        &self,
+        &mut self,
         sizes: &mut BTreeMap<Offset, ListedSizes>,
         comparison: &mut ListComparison,
     ) -> Result<(), LogError> {
@@ -255,7 +265,7 @@ impl PartitionLog {
         if returned.is_empty() {
             return Ok(());
         }
-        let intact = parse_sizes(&self.read_list(INTACT_LIST_FILE)?);
+        let intact = self.load_sizes(&self.read_list(INTACT_LIST_FILE)?);
         for (index, segment) in returned.iter().filter_map(|it| self.segment_at(*it)) {
             let Some(former) = intact.get(&segment.base) else {
                 continue;
@@ -323,6 +333,7 @@ impl PartitionLog {
                 .iter()
                 .map(|it| format!("{} {} {}\n", it.base, it.size, it.transaction_index_bytes)),
         );
+        text.extend(self.last_batch_lines());
         text += &format!("end {}\n", self.log_end);
         text.extend(self.known_last_epoch().map(|it| format!("{it}\n")));
         let (path, content) = (

@@ -53,8 +53,8 @@ fn records_are_not_written_to_file_that_has_lost_its_name() {
 }
 
 #[test]
-fn zeros_in_unflushed_segment_are_repaired() {
-    for is_read in [true, false] {
+fn unflushed_records_that_disappear_are_repaired() {
+    for has_zeros in [true, false] {
         let fixture = &mut start_ledger(1, setups().next().unwrap(), "");
         fixture.alter_config((TOPIC_RESOURCE, TOPIC), "flush.messages", "1000");
         fixture.run_for_secs(2);
@@ -64,13 +64,15 @@ fn zeros_in_unflushed_segment_are_repaired() {
             .unwrap();
         let flushed_len = file.len().unwrap();
         write(fixture, 1);
+        let len = file.len().unwrap();
         file.set_len(flushed_len).unwrap();
-        write(fixture, 2);
-        fixture.run_for_secs(1);
-        if is_read {
+        if has_zeros {
+            file.set_len(len).unwrap();
+            write(fixture, 2);
             fixture.fetch_from(1, &sized_fetch_request(TOPIC, 0, 1, 1));
         } else {
-            try_write(fixture, 3);
+            assert!(!try_write(fixture, 2));
+            fixture.wait_until("a write", |it| try_write(it, 2));
         }
         fixture.wait_until("the repair", |it| stored(it, 1).starts_with(&[0, 1, 2]));
     }

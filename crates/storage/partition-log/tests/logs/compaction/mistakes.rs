@@ -76,14 +76,7 @@ impl History {
             _ => self.sealed_segments(),
         };
         for (base, mut content) in segments {
-            // Two versions of the same size cannot be told apart.
-            let has_twin = kind < 2
-                && self
-                    .backups
-                    .iter()
-                    .filter_map(|it| it.get(&base))
-                    .any(|it| it.len() == content.len() && *it != content);
-            if has_twin || content.is_empty() || kind > 0 && !self.rng.one_in(3) {
+            if content.is_empty() || kind > 0 && !self.rng.one_in(3) {
                 continue;
             }
             match kind {

@@ -345,3 +345,28 @@ fn emptied_files_are_not_taken_for_compaction() {
     }
     assert_eq!(fixture.open_corrupt().corrupt_ranges[0].start, Offset::ZERO);
 }
+
+#[test]
+fn older_segment_of_the_same_size_is_noticed() {
+    let (mut fixture, path) = (CompactionFixture::new(config()), segment_path(0, "log"));
+    let mut versions = Vec::new();
+    fixture.append(&[(Some(1), Some("a".into()))]);
+    for value in ["b", "c"] {
+        fixture.log().roll_before_next_append();
+        fixture.append(&[(Some(1), Some(value.into()))]);
+        fixture.flush();
+        fixture.run_cleaning(i64::MAX, &OPTIONS).unwrap().unwrap();
+        versions.push(fixture.disk.disk.content(&path));
+    }
+    assert_eq!(versions[0].len(), versions[1].len());
+    for (version, is_older) in [(1, false), (0, true)] {
+        fixture.append(&[(Some(2), None)]);
+        fixture
+            .disk
+            .write_atomically(&path, &versions[version])
+            .unwrap();
+        fixture.close_clean();
+        fixture.open_corrupt();
+        assert_eq!(fixture.log().has_older_segment(), is_older);
+    }
+}
