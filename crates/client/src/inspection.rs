@@ -39,6 +39,15 @@ pub struct BrokerReport {
 /// Reports by broker ID. An error means that the broker did not respond.
 pub type BrokerReports = BTreeMap<i32, Result<BrokerReport, ClientError>>;
 
+/// The state of the cluster that affects the result of an unclean election.
+#[derive(Clone, Copy, Debug)]
+pub struct ElectionConditions {
+    /// Whether the controller chooses the most complete log.
+    pub compares_logs: bool,
+    /// Whether restored metadata may lack replicas that have newer records.
+    pub has_unaccepted_rollback: bool,
+}
+
 impl Cluster {
     /// Collects a report from each broker, including the problems of its replicas of `topics`.
     pub fn inspect<'a>(
@@ -69,10 +78,14 @@ impl Cluster {
             .collect())
     }
 
-    /// Returns whether `broker` confirms that an unclean election chooses the most complete log.
-    pub fn controller_compares_logs(&self, broker: &Broker) -> Result<bool, ClientError> {
+    /// Asks `broker` about the conditions under which an unclean election would run.
+    pub fn election_conditions(&self, broker: &Broker) -> Result<ElectionConditions, ClientError> {
         let mut connection = self.connect_with_short_timeout(broker, None)?;
-        Ok(connection.broker_values(broker.id, metadata::COMPARES_LOGS_KEY)? == ["true"])
+        Ok(ElectionConditions {
+            compares_logs: connection.broker_values(broker.id, metadata::COMPARES_LOGS_KEY)?
+                == ["true"],
+            has_unaccepted_rollback: connection.unaccepted_rollback(broker.id)?.is_some(),
+        })
     }
 
     /// Returns the problems of a broker's replicas of `topic`, or `None` if the broker does not

@@ -595,4 +595,18 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "older_segment_of_the_same_size",
         },
     ),
+    (
+        &[Mutant {
+            name: "lost state: a late commit counts as one of the new branch",
+            edits: &[edit(
+                "broker/group-core/src/offsets/history.rs",
+                "< LATE_COMMITS_MS",
+                "< if MUTATED { 0 } else { LATE_COMMITS_MS }",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "commits_with_an_old_epoch",
+        },
+    ),
 ];

@@ -30,6 +30,11 @@ pub trait ClusterView: Debug + Send + Sync {
         None
     }
 
+    /// Returns when the partition's current branch began, or `None` if that is not recorded yet.
+    fn branch_time(&self, _topic: &TopicName, _index: PartitionIndex) -> Option<Timestamp> {
+        None
+    }
+
     /// Returns the earliest time at which the retention of an offset starts. After a restore, the
     /// stored commit times are too old, and the groups are stopped until the rollback is accepted.
     fn retention_start_min(&self) -> Timestamp {

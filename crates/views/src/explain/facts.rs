@@ -17,6 +17,8 @@ pub struct PartitionSnapshot {
     pub(crate) unclean_enabled: bool,
     /// Whether the controller is known to compare logs. Only queried if there is no leader.
     pub(crate) compares_logs: bool,
+    /// Whether restored metadata may lack some replicas. Only queried if there is no leader.
+    pub(crate) has_unaccepted_rollback: bool,
     /// The replicas that an ongoing reassignment is removing.
     pub(crate) removing: Vec<i32>,
     /// Keyed by broker ID.

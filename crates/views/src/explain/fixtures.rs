@@ -76,6 +76,7 @@ pub fn snapshot_with_logs(
         },
         min_in_sync: 2,
         compares_logs: true,
+        has_unaccepted_rollback: false,
         unclean_enabled: false,
         removing: Vec::new(),
         replicas,

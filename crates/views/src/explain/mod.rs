@@ -108,19 +108,18 @@ fn collect(name: &PartitionName, cluster: &mut Cluster) -> Result<PartitionSnaps
             .map(|result| result.unwrap_or_else(|panic| resume_unwind(panic)))
             .collect()
     });
-    let mut live = state
+    let live = state
         .replicas
         .iter()
         .filter_map(|id| brokers.get(id))
         .filter(|it| !it.fenced);
-    let compares_logs = state.leader < 0
-        && live.any(|it| {
-            cluster
-                .controller_compares_logs(&it.broker)
-                .unwrap_or(false)
-        });
+    let conditions = Vec::from_iter(
+        live.filter(|_| state.leader < 0)
+            .filter_map(|it| cluster.election_conditions(&it.broker).ok()),
+    );
     Ok(PartitionSnapshot {
-        compares_logs,
+        compares_logs: conditions.iter().any(|it| it.compares_logs),
+        has_unaccepted_rollback: conditions.iter().any(|it| it.has_unaccepted_rollback),
         partition: name.clone(),
         min_in_sync: min_in_sync.unwrap_or(1),
         unclean_enabled: unclean.values().next().is_some_and(|value| value == "true"),

@@ -43,7 +43,8 @@ impl Candidate {
                 .loss
                 .as_ref()
                 .is_none_or(|it| it.unreachable_replicas.is_empty())
-            && (facts.is_complete(self.broker) || !facts.lacks_last_log())
+            && (facts.is_complete(self.broker)
+                || !facts.lacks_last_log() && !facts.has_unaccepted_rollback)
     }
 }
 

@@ -284,6 +284,9 @@ fn loss_is_unknown_while_the_last_complete_log_is_missing() {
     let mut facts = with_problem(-1, &[], "0 set_aside_volume its directory is missing");
     let candidate = explain(&facts).candidates.remove(0);
     assert!(candidate.is_loss_exact(&facts));
+    let mut restored = facts.clone();
+    restored.has_unaccepted_rollback = true;
+    assert!(!candidate.is_loss_exact(&restored));
     let replica = facts.replicas.get_mut(&1).unwrap();
     replica.set_aside = std::mem::take(&mut replica.problems);
     assert!(!candidate.is_loss_exact(&facts));

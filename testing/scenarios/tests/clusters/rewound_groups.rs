@@ -365,15 +365,24 @@ fn reset_into_shared_records_survives_return_of_original_log() {
 }
 
 #[test]
-fn late_commit_of_lost_position_is_limited_until_it_advances() {
+fn commits_with_an_old_epoch_are_limited_until_they_advance_much_later() {
     let fixture = &mut start_with_group(1, setups().next().unwrap());
     commit_offset(fixture, 0);
     start_on(fixture, 2, "/empty");
-    for (offset, expected) in [(1, 0), (1, 0), (2, 2), (2, 2)] {
+    for (pause, offset, expected) in [
+        (0, 0, 0),
+        (0, 1, 0),
+        (0, 2, 0),
+        (600, 3, 0),
+        (0, 3, 0),
+        (0, 4, 4),
+        (0, 4, 4),
+    ] {
+        fixture.run_for_secs(pause);
         let mut request = scenarios::offset_commit_request(scenarios::GROUP, TOPIC, offset);
         request.topics[0].partitions[0].committed_leader_epoch = 0;
         fixture.send_to(1, 8, &request);
-        assert_eq!(committed_offset(fixture).0, expected);
+        assert_eq!(committed_offset(fixture).0, expected, "{offset}");
     }
 }
 

@@ -136,6 +136,12 @@ impl ClusterView for ClusterSnapshot {
         })
     }
 
+    fn branch_time(&self, topic: &TopicName, index: PartitionIndex) -> Option<Timestamp> {
+        let partition = self.image.topic(topic.as_str())?.partition(index)?;
+        let (branch, time) = partition.branches.iter().max_by_key(|(it, _)| it.epoch)?;
+        (branch == partition.current_branch()).then_some(time)
+    }
+
     fn retention_start_min(&self) -> Timestamp {
         match self.image.has_unaccepted_rollback() {
             true => Timestamp(i64::MAX),

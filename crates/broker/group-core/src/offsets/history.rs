@@ -6,12 +6,15 @@
 
 use types::{LeaderEpoch, LogBranches, LogVersion, Offset, TopicId};
 
-use crate::{CommittedOffset, OffsetToCommit};
+use crate::{ClusterView, CommittedOffset, OffsetToCommit};
 
 /// The number of branches that an offset remembers, including its own.
 const BRANCHES_MAX: usize = 5;
 /// The same for all offsets of a commit together, which must fit into one batch.
 const BRANCHES_PER_COMMIT_MAX: usize = 4096;
+/// How long after a loss a consumer may still be processing lost records: twice the default of
+/// `max.poll.interval.ms`. Some clients never update the leader epoch that they commit.
+const LATE_COMMITS_MS: i64 = 600_000;
 
 /// What a leader's log has of a leader epoch.
 #[derive(Clone, Copy, Debug)]
@@ -32,51 +35,57 @@ pub struct OffsetHistory {
 
 impl OffsetHistory {
     /// Creates the history of the offset that follows `previous`, in a commit of `offset_count`.
+    /// Returns `None` if the partition is unknown or the commit is too large.
     pub(super) fn new(
+        cluster: &dyn ClusterView,
         previous: Option<&CommittedOffset>,
-        mut log: LogVersion,
         commit: &OffsetToCommit,
         offset_count: usize,
-    ) -> Self {
-        let Some(earlier_max) = BRANCHES_MAX
+    ) -> Option<Self> {
+        let mut log = cluster.log_version(&commit.topic, commit.partition)?;
+        let earlier_max = BRANCHES_MAX
             .min(BRANCHES_PER_COMMIT_MAX / offset_count)
-            .checked_sub(1)
-        else {
-            return Self::default();
-        };
+            .checked_sub(1)?;
         let previous = previous.filter(|it| !it.is_of_other_topic(commit.topic_id));
         let previous_log = previous
             .and_then(|it| it.history.log)
             .unwrap_or(LogVersion::before(log.branch.epoch));
-        // A consumer that has not noticed the new branch commits its position in the old one. One
-        // whose offset keeps advancing just does not update its epoch.
-        let before = LogVersion::before(log.branch.epoch).leader_epoch;
+        let older = previous
+            .into_iter()
+            .flat_map(|it| it.history.earlier.iter().copied());
+        let is_old = |it: &LogVersion| it.leader_epoch < log.branch.epoch;
+        let may_be_late = |previous: &CommittedOffset| {
+            is_old(&previous_log) && previous.offset == commit.offset
+                || cluster
+                    .branch_time(&commit.topic, commit.partition)
+                    .is_none_or(|it| {
+                        previous.commit_timestamp.0.saturating_sub(it.0) < LATE_COMMITS_MS
+                    })
+        };
+        // A consumer that has not noticed the new branch commits its position in the old one.
         if (LeaderEpoch(0)..log.branch.epoch).contains(&commit.leader_epoch)
             && commit.offset > log.branch.start_offset
-            && previous.is_none_or(|it| {
-                previous_log.leader_epoch < before
-                    || previous_log.leader_epoch == before && it.offset == commit.offset
-            })
+            && previous.is_none_or(may_be_late)
         {
+            let mut known = [previous_log]
+                .into_iter()
+                .chain(older.clone().map(|(_, it)| it));
             log = LogVersion {
-                leader_epoch: before,
-                ..previous_log
+                branch: known.find(is_old).map(|it| it.branch).unwrap_or_default(),
+                ..LogVersion::before(log.branch.epoch)
             };
         }
         // The client may know a leader before the coordinator does.
         log.leader_epoch = log.leader_epoch.max(commit.leader_epoch);
         let replaced = previous.filter(|_| previous_log.branch.epoch != log.branch.epoch);
-        let older = previous
-            .into_iter()
-            .flat_map(|it| it.history.earlier.iter().copied());
         let earlier = replaced
             .map(|it| (it.offset, previous_log))
             .into_iter()
             .chain(older);
-        Self {
+        Some(Self {
             log: Some(log),
             earlier: earlier.take(earlier_max).collect(),
-        }
+        })
     }
 }
 

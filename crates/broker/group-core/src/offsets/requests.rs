@@ -97,9 +97,7 @@ impl Groups {
             if !too_large {
                 let previous =
                     self.committed_offset(&request.group, &offset.topic, offset.partition);
-                let log = self.cluster.log_version(&offset.topic, offset.partition);
-                let history = log
-                    .map(|it| OffsetHistory::new(previous, it, &offset, count))
+                let history = OffsetHistory::new(&*self.cluster, previous, &offset, count)
                     .unwrap_or_default();
                 records.push(GroupRecord::Offset {
                     group: request.group.clone(),

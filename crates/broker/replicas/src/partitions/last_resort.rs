@@ -92,12 +92,10 @@ impl PartitionState {
     }
 }
 
-/// Returns whether another replica is live, and neither new nor known to lack files.
+/// Returns whether another replica is live, and not known to lack files. One that a
+/// reassignment is still adding may be complete too.
 fn has_intact_peer(image: &Image, partition: &PartitionRegistration, local: BrokerId) -> bool {
-    let peers = partition
-        .replicas
-        .iter()
-        .filter(|it| **it != local && !partition.adding_replicas.contains(it));
+    let peers = partition.replicas.iter().filter(|it| **it != local);
     peers
         .filter_map(|&id| image.broker(id).zip(partition.directory(id)))
         .any(|(broker, directory)| {
@@ -128,7 +126,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn fenced_failed_or_new_peer_is_not_intact() {
+    fn fenced_or_failed_peer_is_not_intact() {
         let [online, failed] = [1000, 1001].map(DirectoryId::from_u128);
         let (local, peer) = (BrokerId(1), BrokerId(2));
         for (fenced, directory, is_new, is_intact) in [
@@ -137,7 +135,7 @@ mod tests {
             (true, online, false, false),
             (false, failed, false, false),
             (false, INCOMPLETE_DIRECTORY, false, false),
-            (false, online, true, false),
+            (false, online, true, true),
         ] {
             let record = RegisterBrokerRecord {
                 broker_id: peer.0,
