@@ -345,8 +345,7 @@ impl Cluster {
         self.observations.get_or_insert_default().clone()
     }
 
-    /// Selects whether a node advertises the API versions of the previous release after its next
-    /// start.
+    /// Selects whether a node emulates the previous release after its next start.
     pub fn set_previous_release(&mut self, member: usize, is_older: bool) {
         self.members[member].runs_previous_release = is_older;
     }
@@ -440,6 +439,11 @@ impl Cluster {
         }
         nodes[0].initial_outputs.extend(lookups);
         self.wrap_nodes(member, &mut nodes);
+        if let Some(controller) = &running
+            && self.members[member].runs_previous_release
+        {
+            controller.omit_terms();
+        }
         self.members[member].component_count = nodes.len();
         self.members[member].broker = broker;
         self.members[member].controller = running;

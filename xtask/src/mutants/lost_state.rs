@@ -558,8 +558,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "lost state: a deferred log leads before its rewind",
             edits: &[edit(
                 "broker/replicas/src/partitions/substitutes/rewinds.rs",
-                "partition.awaits_rewind(*it)",
-                "partition.awaits_rewind(*it) && !MUTATED",
+                "is_due(partition, *it, partition.leader == local)",
+                "is_due(partition, *it, partition.leader == local) && !MUTATED",
             )],
         }],
         Finder::Test {
@@ -607,6 +607,34 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         Finder::Test {
             target: "clusters",
             name: "commits_with_an_old_epoch",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "lost state: an election cancels a requested rewind",
+            edits: &[edit(
+                "broker/replicas/src/partitions/substitutes/rewinds.rs",
+                "|| is_leader_waiting",
+                "|| is_leader_waiting && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "opened_during_their_election",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "lost state: a leader awaits a rewind from an earlier controller",
+            edits: &[edit(
+                "broker/replicas/src/partitions/substitutes/rewinds.rs",
+                "were_recorded && !records_rewinds",
+                "were_recorded && !records_rewinds && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "stops_waiting_under_an_earlier",
         },
     ),
 ];

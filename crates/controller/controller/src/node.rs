@@ -202,6 +202,11 @@ impl Controller {
         job >= JobId(crate::balancer::FIRST_JOB_ID)
     }
 
+    /// Makes a simulated controller record no terms, like that of an earlier release.
+    pub fn omit_terms(&self) {
+        self.lock().records_terms = false;
+    }
+
     /// Returns whether this node believes that it is the active controller.
     #[must_use]
     pub fn is_active(&self) -> bool {

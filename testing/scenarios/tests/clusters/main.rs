@@ -45,6 +45,7 @@ mod older_segments;
 mod one_broker;
 mod one_partition;
 mod outdated_directories;
+mod pending_rewinds;
 mod producing;
 mod removed_replicas;
 mod replaced_disks;

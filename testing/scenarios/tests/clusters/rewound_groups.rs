@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use environment::Disk as _;
-use environment_sim::{Crash, DiskDelay, DiskFault, DiskOperation};
+use environment_sim::Crash;
 use protocol::messages::offset_for_leader_epoch::{
     OffsetForLeaderEpochRequest, OffsetForLeaderPartition, OffsetForLeaderTopic,
 };
@@ -428,87 +428,4 @@ fn kill_after_a_log_is_marked_as_lost_does_not_prevent_its_rewind() {
     write(fixture, 2);
     assert_eq!(committed_offset(fixture).0, 0);
     assert!(fixture.strays_report(2, TOPIC).contains("set_aside_files"));
-}
-
-#[test]
-fn deferred_log_accepts_no_writes_before_its_rewind() {
-    assert_rewind_survives_kill(false);
-}
-
-#[test]
-fn rewind_survives_a_kill_without_the_list_of_substitutes() {
-    assert_rewind_survives_kill(true);
-}
-
-fn assert_rewind_survives_kill(is_disk_full: bool) {
-    let fixture = &mut start_with_group(1, setups().next().expect("a setup"));
-    fixture.create_assigned_topic("many", &[&[3][..]; 200], &[]);
-    fixture.run_for_secs(2);
-    let request = scenarios::produce_request("many", 199, fixture.batch(None, None));
-    assert_eq!(fixture.produce_to(2, &request).error_code, 0);
-    fixture.stop_node(2);
-    let disk = fixture.disk(2);
-    disk.remove_dir_all("/data/many-199".as_ref())
-        .expect("a working disk");
-    disk.create_dir_all("/data/many-199".as_ref())
-        .expect("a working disk");
-    disk.lower_bulk_thresholds();
-    if is_disk_full {
-        disk.inject(full_disk_fault("substitutes", u32::MAX));
-    }
-    disk.set_delay(DiskDelay {
-        operation: Duration::from_millis(5),
-        ..DiskDelay::default()
-    });
-    fixture.start_node(2);
-    fixture.wait_until("a leader", |it| it.partition("many", 199).has_leader());
-    fixture.run_for_secs(1);
-    fixture.cluster.crash(0, Crash::Process);
-    fixture.run_for_secs(20);
-    assert_ne!(fixture.produce_to(2, &request).error_code, 0);
-    fixture.cluster.crash(2, Crash::Process);
-    recover(fixture);
-    fixture.wait_until("a write", |it| it.produce_to(2, &request).error_code == 0);
-    assert!(fixture.partition("many", 199).last_rewind.epoch.0 > 0);
-}
-
-#[test]
-fn failed_write_of_recent_logs_is_repeated_with_the_next_entry() {
-    let fixture = &mut start_with_group(1, setups().next().unwrap());
-    fixture.stop_node(2);
-    fixture
-        .cluster
-        .configure(2, "replica.high.watermark.checkpoint.interval.ms=600000\n");
-    recover(fixture);
-    let (disk, topics) = (fixture.disk(2), ["first", "second"]);
-    for topic in topics {
-        fixture.create_assigned_topic(topic, &[&[3]], &[]);
-    }
-    fixture.run_for_secs(2);
-    disk.inject(full_disk_fault("recent-logs", 1));
-    for topic in topics {
-        let request = scenarios::produce_request(topic, 0, fixture.batch(None, None));
-        assert_eq!(fixture.produce_to(2, &request).error_code, 0);
-    }
-    fixture.cluster.crash(2, Crash::Process);
-    for topic in topics {
-        disk.remove_dir_all(format!("/data/{topic}-0").as_ref())
-            .unwrap();
-    }
-    recover(fixture);
-    for topic in topics {
-        assert!(
-            fixture.strays_report(2, topic).contains("set_aside_files"),
-            "{topic}"
-        );
-    }
-}
-
-fn full_disk_fault(file: &str, times: u32) -> DiskFault {
-    DiskFault {
-        operation: DiskOperation::Write,
-        path_contains: file.to_owned(),
-        error: std::io::ErrorKind::StorageFull,
-        times,
-    }
 }

@@ -327,3 +327,27 @@ fn replica_that_restarts_on_a_full_disk_stays_complete() {
     fixture.run_for_secs(20);
     assert_eq!(read_all(fixture, LAST_LEADER), [0]);
 }
+
+fn restart_controller(fixture: &mut Fixture, is_previous_release: bool) {
+    fixture.stop_node(0);
+    fixture.cluster.set_previous_release(0, is_previous_release);
+    fixture.start_node(0);
+    fixture.run_for_secs(2);
+}
+
+#[test]
+fn lost_log_becomes_electable_when_the_controller_is_upgraded() {
+    let fixture = &mut start(setups().next().unwrap());
+    stop_replicas(fixture);
+    restart_controller(fixture, true);
+    use_directories(fixture, LAST_LEADER, "/data");
+    fixture.start_node(LAST_LEADER);
+    fixture.run_for_secs(30);
+    let is_blocked = |it: &mut Fixture| {
+        it.partition(TOPIC, 0).directory(broker_id(LAST_LEADER))
+            == Some(metadata::INCOMPLETE_DIRECTORY)
+    };
+    assert!(is_blocked(fixture));
+    restart_controller(fixture, false);
+    fixture.wait_until("the end of the block", |it| !is_blocked(it));
+}

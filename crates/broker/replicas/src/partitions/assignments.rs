@@ -217,7 +217,7 @@ impl Replicas {
             });
         self.substitutes.update(local, hosted, partition);
         self.substitutes.check_branch(local, hosted, partition);
-        let awaits_rewind = self.substitutes.awaits_rewind(key, partition);
+        let awaits_rewind = self.substitutes.awaits_rewind(local, key, partition);
         // Until the rewind, a restart needs the marker if the substitutes could not be saved.
         if !awaits_rewind {
             let confirmed = hosted.lock().confirm_loss(partition);

@@ -123,7 +123,7 @@ struct State {
     moves: BTreeSet<PartitionKey>,
     /// The leaderless partitions whose log is back after a run without its directory.
     returned: BTreeSet<PartitionKey>,
-    /// The leader epochs in which this run has requested rewinds.
+    /// The leader epochs in which this run first requested rewinds.
     rewinds: BTreeMap<PartitionKey, LeaderEpoch>,
     /// Whether the active controller records rewinds. Kafka and earlier releases do not.
     are_rewinds_recorded: bool,
@@ -275,7 +275,7 @@ impl Substitutes {
         if is_sole || partition.has_leader() {
             locked(&self.state).add_loss(key, substitute);
         }
-        let is_pending = !partition.has_leader() || self.awaits_rewind(key, partition);
+        let is_pending = !partition.has_leader() || self.awaits_rewind(local, key, partition);
         self.set_pending(key, is_pending.then_some(substitute));
     }
 

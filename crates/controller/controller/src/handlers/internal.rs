@@ -24,14 +24,18 @@ const ELECTIONS_PER_SWEEP: usize = 1_000;
 
 /// The first job of a newly active controller.
 #[derive(Debug)]
-pub(crate) struct Activation;
+pub(crate) struct Activation {
+    pub(crate) records_term: bool,
+}
 
 impl Job for Activation {
     fn decide(&self, context: &DecisionContext<'_>) -> JobResult {
         let mut records = decide_activation(context.cluster()).records;
         let file_mode = context.node.map(|node| node.balancer.mode);
         records.extend(file_mode.and_then(|mode| initial_mode_record(context.image, mode)));
-        records.extend(context.image.term_records(new_term(context)));
+        if self.records_term {
+            records.extend(context.image.term_records(new_term(context)));
+        }
         JobResult::without_reply(records, FollowUp::Activated)
     }
 }

@@ -51,7 +51,12 @@ impl State {
             SelfRegistration::of(&self.settings, self.endpoint_of(self.settings.node_id));
         self.driver
             .push_first(Box::new(self_registration), now.instant);
-        self.driver.push_first(Box::new(Activation), now.instant);
+        self.driver.push_first(
+            Box::new(Activation {
+                records_term: self.records_terms,
+            }),
+            now.instant,
+        );
     }
 
     pub(super) fn become_standby(&mut self, now: Now, effects: &mut Effects) {

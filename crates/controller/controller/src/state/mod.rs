@@ -69,6 +69,8 @@ pub(crate) struct State {
     active_epoch: Option<ControllerEpoch>,
     /// The latest epoch in which this controller has committed its term.
     term_epoch: Option<ControllerEpoch>,
+    /// See [`crate::Controller::omit_terms`].
+    pub(crate) records_terms: bool,
     leader: (ControllerEpoch, Option<BrokerId>),
     pub(crate) sessions: BrokerSessions,
     /// Whether this process has received commits from another active controller.
@@ -173,6 +175,7 @@ impl State {
             written_at: Timestamp::NONE,
             active_epoch: None,
             term_epoch: None,
+            records_terms: true,
             leader: (ControllerEpoch(0), None),
             has_followed: false,
             recoveries: Recoveries::default(),

@@ -2,11 +2,18 @@
 
 use metadata::PartitionRegistration;
 use protocol::messages::broker_heartbeat::RewoundPartition;
-use types::BrokerId;
+use types::{BrokerId, LeaderEpoch};
 
 use super::{Cause, HostedPartition, Substitutes};
 use crate::partitions::origin::is_former_branch;
 use crate::{PartitionKey, Replicas, locked};
+
+/// Returns whether a rewind that was first requested in `epoch` is still needed. It outlasts that
+/// epoch until a leader serves clients.
+fn is_due(partition: &PartitionRegistration, epoch: LeaderEpoch, is_leader_waiting: bool) -> bool {
+    partition.last_rewind.epoch <= epoch
+        && (partition.leader_epoch == epoch || !partition.has_leader() || is_leader_waiting)
+}
 
 impl Substitutes {
     /// Requests a rewind if the only log of a partition had been replaced, and has returned.
@@ -33,19 +40,17 @@ impl Substitutes {
     ) {
         let key = (hosted.topic_id, hosted.name.partition);
         let rewinds = &mut locked(&self.state).rewinds;
-        let epoch = rewinds.entry(key).or_insert_with(|| {
+        rewinds.entry(key).or_insert_with(|| {
             tracing::error!(partition = %hosted.name, "a partition may lack records: {}",
                 cause.warning().1);
             partition.leader_epoch
         });
-        if partition.last_rewind.epoch <= *epoch {
-            *epoch = partition.leader_epoch;
-        }
     }
 
     /// Returns whether the controller is going to record a requested rewind.
     pub(in crate::partitions) fn awaits_rewind(
         &self,
+        local: BrokerId,
         key: PartitionKey,
         partition: &PartitionRegistration,
     ) -> bool {
@@ -54,7 +59,7 @@ impl Substitutes {
             && state
                 .rewinds
                 .get(&key)
-                .is_some_and(|it| partition.awaits_rewind(*it))
+                .is_some_and(|it| is_due(partition, *it, partition.leader == local))
     }
 
     /// Sets whether the active controller records rewinds, and returns the partitions that must
@@ -72,43 +77,24 @@ impl Substitutes {
 impl Replicas {
     /// Returns the partitions that the next heartbeat asks the controller to rewind.
     pub fn rewound_logs(&self) -> Vec<RewoundPartition> {
-        let rewinds = &mut locked(&self.substitutes.state).rewinds;
+        let state = &mut *locked(&self.substitutes.state);
         let (image, mut due) = (self.shared.image.load(), Vec::new());
-        rewinds.retain(|&(topic_id, index), epoch| {
+        state.rewinds.retain(|&(topic_id, index), epoch| {
             let Some(partition) = image.partition(topic_id, index) else {
                 return false;
             };
-            let is_due = partition.awaits_rewind(*epoch);
+            let is_due = is_due(
+                partition,
+                *epoch,
+                state.are_rewinds_recorded && partition.leader == self.shared.id,
+            );
             due.extend(is_due.then_some(RewoundPartition {
                 topic_id,
                 partition_index: index.0,
-                leader_epoch: epoch.0,
+                leader_epoch: partition.leader_epoch.0,
             }));
             is_due || !partition.has_leader()
         });
         due
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use types::{LeaderEpoch, PartitionIndex, TopicId};
-
-    use super::*;
-
-    #[test]
-    fn wait_ends_under_a_controller_that_records_no_rewinds() {
-        let (substitutes, key) = (Substitutes::default(), (TopicId::ZERO, PartitionIndex(0)));
-        let partition = PartitionRegistration {
-            leader_epoch: LeaderEpoch(3),
-            ..PartitionRegistration::default()
-        };
-        locked(&substitutes.state)
-            .rewinds
-            .insert(key, partition.leader_epoch);
-        for (records_rewinds, released) in [(true, vec![]), (false, vec![key]), (false, vec![])] {
-            assert_eq!(substitutes.set_controller(records_rewinds), released);
-            assert_eq!(substitutes.awaits_rewind(key, &partition), records_rewinds);
-        }
     }
 }
