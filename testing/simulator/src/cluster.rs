@@ -1,5 +1,7 @@
 //! A simulated cluster, with operations to configure, start, stop and crash its nodes.
 
+mod wrappers;
+
 use std::io;
 use std::path::Path;
 use std::sync::Arc;
@@ -20,8 +22,7 @@ use types::{BrokerId, Uuid};
 
 use crate::clients::{Clients, GroupSettings, GroupWorkload, Recorder, Workload, WorkloadSettings};
 use crate::log_dirs::FIRST as DATA;
-use crate::observations::{NodeObservations, ObservedNode};
-use crate::previous_release::PreviousReleaseNode;
+use crate::observations::NodeObservations;
 
 /// The size and configuration of a cluster.
 #[derive(Clone, Debug)]
@@ -340,35 +341,6 @@ impl Cluster {
         }))
     }
 
-    /// Records the requests that each node handles after its next start.
-    pub fn observe_nodes(&mut self) -> Arc<NodeObservations> {
-        self.observations.get_or_insert_default().clone()
-    }
-
-    /// Selects whether a node emulates the previous release after its next start.
-    pub fn set_previous_release(&mut self, member: usize, is_older: bool) {
-        self.members[member].runs_previous_release = is_older;
-    }
-
-    /// Wraps nodes to emulate the previous release and to record requests, if either is enabled.
-    fn wrap_nodes(&self, member: usize, nodes: &mut [NodeSpec]) {
-        for spec in nodes {
-            if self.members[member].runs_previous_release {
-                spec.node = Arc::new(PreviousReleaseNode::new(spec.node.clone()));
-            }
-            if let Some(observations) = &self.observations {
-                let (node, observations) = (spec.node.clone(), observations.clone());
-                let name = spec.name;
-                spec.node = Arc::new(ObservedNode {
-                    member,
-                    name,
-                    node,
-                    observations,
-                });
-            }
-        }
-    }
-
     /// Appends `server.properties` lines, which override earlier ones at the node's next start.
     pub fn configure(&mut self, member: usize, lines: &str) {
         let properties = &mut self.members[member].properties;
@@ -438,15 +410,11 @@ impl Cluster {
             });
         }
         nodes[0].initial_outputs.extend(lookups);
-        self.wrap_nodes(member, &mut nodes);
-        if let Some(controller) = &running
-            && self.members[member].runs_previous_release
-        {
-            controller.omit_terms();
-        }
+
         self.members[member].component_count = nodes.len();
         self.members[member].broker = broker;
         self.members[member].controller = running;
+        self.wrap_nodes(member, &mut nodes);
         self.members[member].unowned_directories = assembled.held_directories;
         self.simulation.start(process, nodes);
         Ok(())

@@ -555,34 +555,6 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
     ),
     (
         &[Mutant {
-            name: "lost state: a deferred log leads before its rewind",
-            edits: &[edit(
-                "broker/replicas/src/partitions/substitutes/rewinds.rs",
-                "is_due(partition, *it, partition.leader == local)",
-                "is_due(partition, *it, partition.leader == local) && !MUTATED",
-            )],
-        }],
-        Finder::Test {
-            target: "clusters",
-            name: "deferred_log_accepts_no_writes",
-        },
-    ),
-    (
-        &[Mutant {
-            name: "lost state: the marker of a lost log is removed before its rewind",
-            edits: &[edit(
-                "broker/replicas/src/partitions/assignments.rs",
-                "if !awaits_rewind {",
-                "if MUTATED || !awaits_rewind {",
-            )],
-        }],
-        Finder::Test {
-            target: "clusters",
-            name: "rewind_survives_a_kill_without",
-        },
-    ),
-    (
-        &[Mutant {
             name: "lost state: an older segment of the same size goes unnoticed",
             edits: &[edit(
                 "storage/partition-log/src/last_batch.rs",
@@ -593,48 +565,6 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         Finder::Test {
             target: "logs",
             name: "older_segment_of_the_same_size",
-        },
-    ),
-    (
-        &[Mutant {
-            name: "lost state: a late commit counts as one of the new branch",
-            edits: &[edit(
-                "broker/group-core/src/offsets/history.rs",
-                "< LATE_COMMITS_MS",
-                "< if MUTATED { 0 } else { LATE_COMMITS_MS }",
-            )],
-        }],
-        Finder::Test {
-            target: "clusters",
-            name: "commits_with_an_old_epoch",
-        },
-    ),
-    (
-        &[Mutant {
-            name: "lost state: an election cancels a requested rewind",
-            edits: &[edit(
-                "broker/replicas/src/partitions/substitutes/rewinds.rs",
-                "|| is_leader_waiting",
-                "|| is_leader_waiting && !MUTATED",
-            )],
-        }],
-        Finder::Test {
-            target: "clusters",
-            name: "opened_during_their_election",
-        },
-    ),
-    (
-        &[Mutant {
-            name: "lost state: a leader awaits a rewind from an earlier controller",
-            edits: &[edit(
-                "broker/replicas/src/partitions/substitutes/rewinds.rs",
-                "were_recorded && !records_rewinds",
-                "were_recorded && !records_rewinds && !MUTATED",
-            )],
-        }],
-        Finder::Test {
-            target: "clusters",
-            name: "stops_waiting_under_an_earlier",
         },
     ),
 ];

@@ -261,8 +261,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "files: only the controller notices a rewound tiered log",
             edits: &[edit(
                 "broker/replicas/src/partitions/last_resort.rs",
-                "state.is_rewound = true",
-                "state.is_rewound = !MUTATED",
+                "state.is_rewound |=",
+                "state.is_rewound |= !MUTATED &&",
             )],
         }],
         Finder::Test {

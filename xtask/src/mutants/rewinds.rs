@@ -340,4 +340,74 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "first_known_marker",
         },
     ),
+    (
+        &[Mutant {
+            name: "rewinds: a deferred log leads before its rewind",
+            edits: &[edit(
+                "broker/replicas/src/partitions/substitutes/rewinds.rs",
+                "is_due(partition, *it, partition.leader == local)",
+                "is_due(partition, *it, partition.leader == local) && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "deferred_log_accepts_no_writes",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "rewinds: the marker of a lost log is removed before its rewind",
+            edits: &[edit(
+                "broker/replicas/src/partitions/assignments.rs",
+                "if !awaits_rewind {",
+                "if MUTATED || !awaits_rewind {",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "rewind_survives_a_kill_without",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "rewinds: a late commit counts as one of the new branch",
+            edits: &[edit(
+                "broker/group-core/src/offsets/history.rs",
+                "< LATE_COMMITS_MS",
+                "< if MUTATED { 0 } else { LATE_COMMITS_MS }",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "commits_with_an_old_epoch",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "rewinds: an election cancels a requested rewind",
+            edits: &[edit(
+                "broker/replicas/src/partitions/substitutes/rewinds.rs",
+                "|| is_leader_waiting",
+                "|| is_leader_waiting && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "opened_during_their_election",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "rewinds: a leader awaits a rewind from an earlier controller",
+            edits: &[edit(
+                "broker/replicas/src/partitions/substitutes/rewinds.rs",
+                "were_recorded && !records_rewinds",
+                "were_recorded && !records_rewinds && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "stops_waiting_under_an_earlier",
+        },
+    ),
 ];
