@@ -558,8 +558,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "lost state: an older segment of the same size goes unnoticed",
             edits: &[edit(
                 "storage/partition-log/src/last_batch.rs",
-                "found != batch.base_offset",
-                "!MUTATED && found != batch.base_offset",
+                "read.is_ok()",
+                "!MUTATED && read.is_ok()",
             )],
         }],
         Finder::Test {

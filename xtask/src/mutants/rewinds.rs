@@ -410,4 +410,33 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "stops_waiting_under_an_earlier",
         },
     ),
+    (
+        &[Mutant {
+            name: "rewinds: a late commit is compared only with the last loss",
+            edits: &[edit(
+                "broker/broker/src/groups/cluster_snapshot.rs",
+                "partition.branches.fork(LogVersion::at(epoch))",
+                "if MUTATED { branch.start_offset } \
+                 else { partition.branches.fork(LogVersion::at(epoch)) }",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "limited_after_a_second_loss",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "rewinds: a commit before the record of a branch is not late",
+            edits: &[edit(
+                "broker/broker/src/groups/cluster_snapshot.rs",
+                "partition.awaits_branch()",
+                "!MUTATED && partition.awaits_branch()",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "late_commit_is_limited_before",
+        },
+    ),
 ];

@@ -3,11 +3,11 @@
 use std::fmt::Debug;
 
 use assignor_core::TopicSpec;
-use types::{LogVersion, PartitionIndex, Timestamp, TopicId, TopicName};
+use types::{LeaderEpoch, LogVersion, PartitionIndex, Timestamp, TopicId, TopicName};
 
 use crate::share::ShareSettings;
 use crate::streams::StreamsSettings;
-use crate::{GroupId, GroupTiming};
+use crate::{GroupId, GroupTiming, Loss};
 
 /// An immutable snapshot of the cluster's topics, group settings and features. Every method except
 /// [`ClusterView::topic_spec`] is called while the coordinator is locked, so it must be cheap.
@@ -30,8 +30,14 @@ pub trait ClusterView: Debug + Send + Sync {
         None
     }
 
-    /// Returns when the partition's current branch began, or `None` if that is not recorded yet.
-    fn branch_time(&self, _topic: &TopicName, _index: PartitionIndex) -> Option<Timestamp> {
+    /// Returns how a partition's log may differ from the one that it had in `epoch`, or `None` if
+    /// it has lost nothing since.
+    fn loss_since(
+        &self,
+        _topic: &TopicName,
+        _index: PartitionIndex,
+        _epoch: LeaderEpoch,
+    ) -> Option<Loss> {
         None
     }
 

@@ -46,7 +46,7 @@ pub use consumer::{
 pub use groups::Groups;
 pub use ids::{Generation, GroupEpoch, GroupId, InstanceId, MemberId};
 pub use managed::{GroupProtocol, ManagedRecord, MemberError, StoredState};
-pub use offsets::{EpochEnd, OffsetHistory};
+pub use offsets::{EpochEnd, Loss, OffsetHistory};
 pub use records::{CommittedOffset, GroupMetadata, GroupRecord, MemberMetadata};
 pub use requests::{
     Commit, DeleteOffsets, FetchOffsets, Heartbeat, Join, JoinProtocol, Leave, LeavingMember,

@@ -13,6 +13,7 @@ use types::{Instant, Offset};
 
 use crate::error::{IoContext as _, LogError};
 use crate::files::LogFiles;
+use crate::last_batch::LastBatch;
 use crate::log::PartitionLog;
 use crate::names::{FileKind, file_name};
 
@@ -30,18 +31,21 @@ impl LogFiles {
     }
 }
 
-/// The sizes that the segment files of a log must have at least.
+/// The minimum sizes and the last batches that the segment files of a log must have.
 #[derive(Debug)]
 pub struct SegmentCheck {
     files: LogFiles,
-    sizes: Vec<(Offset, u64)>,
+    segments: Vec<(Offset, u64, Option<LastBatch>)>,
 }
 
 impl SegmentCheck {
-    /// Returns whether a file is missing or too short (blocking). That includes a segment that the
-    /// log has deleted since.
+    /// Returns whether a file is missing, too short or older (blocking). That includes a segment
+    /// that the log has deleted since.
     pub fn finds_loss(&self) -> io::Result<bool> {
-        for &(base, size) in &self.sizes {
+        for &(base, size, last_batch) in &self.segments {
+            if last_batch.is_some_and(|it| it.is_gone(&self.files, base)) {
+                return Ok(true);
+            }
             match self
                 .files
                 .disk()
@@ -63,9 +67,9 @@ impl PartitionLog {
         let indexes = (indexes.start_bound().cloned(), indexes.end_bound().cloned());
         SegmentCheck {
             files: self.files.clone(),
-            sizes: self.segments[indexes]
+            segments: self.segments[indexes]
                 .iter()
-                .map(|it| (it.base, it.size))
+                .map(|it| (it.base, it.size, self.last_batch_to_check(it)))
                 .collect(),
         }
     }

@@ -3,10 +3,13 @@
 //! A cleaning that removes records keeps the size only if it adds those of later segments, so the
 //! versions end with different batches. The segment list therefore names the last batch.
 
+use environment::OpenMode;
 use types::Offset;
 
+use crate::files::LogFiles;
 use crate::log::PartitionLog;
-use crate::names::FileKind;
+use crate::names::{FileKind, file_name};
+use crate::segment::Segment;
 
 const LINE_PREFIX: &str = "last ";
 
@@ -14,6 +17,20 @@ const LINE_PREFIX: &str = "last ";
 pub(crate) struct LastBatch {
     pub(crate) position: u64,
     pub(crate) base_offset: Offset,
+}
+
+impl LastBatch {
+    /// Returns whether the file of `segment` has other bytes in the place of this batch (blocking).
+    /// A file that cannot be read is left to the other checks.
+    pub(crate) fn is_gone(self, files: &LogFiles, segment: Offset) -> bool {
+        let (path, mut found) = (files.path(&file_name(segment, FileKind::Log)), [0; 8]);
+        // A cached handle may refer to the replaced file.
+        let read = files
+            .disk()
+            .open(&path, OpenMode::Read)
+            .and_then(|it| it.read_exact_at(&mut found, self.position));
+        read.is_ok() && found != self.base_offset.0.to_be_bytes()
+    }
 }
 
 /// Parses a line of the segment list. Also returns the segment's base offset.
@@ -34,6 +51,15 @@ fn parse_line(line: &str) -> Option<(Offset, LastBatch)> {
 }
 
 impl PartitionLog {
+    /// Returns the last batch of a compacted segment, unless the log is known to be corrupt.
+    pub(crate) fn last_batch_to_check(&self, segment: &Segment) -> Option<LastBatch> {
+        segment.last_batch.filter(|_| {
+            segment.base < self.active_segment_base()
+                && self.corrupt_ranges.is_empty()
+                && segment.base < self.cleaned_end()
+        })
+    }
+
     /// Returns the lines of the segment list that name the last batches.
     pub(crate) fn last_batch_lines(&self) -> impl Iterator<Item = String> {
         let end = self.cleaned_end().min(self.active_segment_base());
@@ -53,7 +79,7 @@ impl PartitionLog {
     }
 
     /// Compares the segments that have their `listed_size` with a segment `list`, and returns those
-    /// that lack their last batch. A file that cannot be read is left to recovery and the scrub.
+    /// that lack their last batch.
     pub(crate) fn load_last_batches(
         &mut self,
         list: &str,
@@ -67,18 +93,11 @@ impl PartitionLog {
             else {
                 continue;
             };
-            match self.read_base_offset(base, batch.position) {
-                Some(found) if found != batch.base_offset => replaced.push(base),
-                _ => self.segments[index].last_batch = Some(batch),
+            match batch.is_gone(&self.files, base) {
+                true => replaced.push(base),
+                false => self.segments[index].last_batch = Some(batch),
             }
         }
         replaced
-    }
-
-    fn read_base_offset(&self, segment: Offset, position: u64) -> Option<Offset> {
-        let (file, mut bytes) = (self.files.open(segment, FileKind::Log).ok()?, [0; 8]);
-        self.files.release(segment, FileKind::Log);
-        file.read_exact_at(&mut bytes, position).ok()?;
-        Some(Offset(i64::from_be_bytes(bytes)))
     }
 }

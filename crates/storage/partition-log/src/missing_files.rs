@@ -45,6 +45,7 @@ impl PartitionLog {
                 && self
                     .next_corrupt_range(self.segment_base(index), 0)
                     .is_none();
+            let last_batch = self.last_batch_to_check(&self.segments[index]);
             let segment = &mut self.segments[index];
             let base = segment.base;
             let lacks = |kind| !sizes.contains_key(&file_name(base, kind));
@@ -53,7 +54,8 @@ impl PartitionLog {
                 lost.extend(self.replace_missing_segment(index)?);
                 continue;
             }
-            let is_older = is_compacted && size(FileKind::Log) > segment.size;
+            let is_older = is_compacted && size(FileKind::Log) > segment.size
+                || last_batch.is_some_and(|it| it.is_gone(&self.files, base));
             if is_older || size(FileKind::Log) < segment.size {
                 if is_older {
                     self.record_older_segment()?;

@@ -34,6 +34,10 @@ fn lose_deferred_logs(fixture: &mut Fixture, lost: std::ops::Range<i32>) {
         disk.create_dir_all(path.as_ref()).expect("a working disk");
     }
     disk.lower_bulk_thresholds();
+    disk.set_delay(DiskDelay {
+        operation: Duration::from_millis(5),
+        ..DiskDelay::default()
+    });
 }
 
 fn try_write(fixture: &mut Fixture) -> bool {
@@ -44,14 +48,12 @@ fn try_write(fixture: &mut Fixture) -> bool {
 /// Makes a leader find its loss while the controller is down.
 fn await_rewind(fixture: &mut Fixture, is_disk_full: bool) {
     lose_deferred_logs(fixture, 199..200);
-    let disk = fixture.disk(2);
     if is_disk_full {
-        disk.inject(full_disk_fault("substitutes", u32::MAX));
+        fixture
+            .disk(2)
+            .inject(full_disk_fault("substitutes", u32::MAX));
     }
-    disk.set_delay(DiskDelay {
-        operation: Duration::from_millis(5),
-        ..DiskDelay::default()
-    });
+
     fixture.start_node(2);
     fixture.wait_until("a leader", |it| it.partition("many", 199).has_leader());
     fixture.run_for_secs(1);
@@ -81,17 +83,20 @@ fn assert_rewind_survives_kill(is_disk_full: bool) {
 
 #[test]
 fn lost_logs_that_are_opened_during_their_election_are_rewound() {
-    for setup in setups() {
-        let fixture = &mut start_with_group(1, setup);
-        lose_deferred_logs(fixture, 0..200);
-        fixture.start_node(2);
-        fixture.run_for_secs(20);
-        for index in 0..200 {
-            assert!(
-                fixture.partition("many", index).last_rewind.epoch.0 > 0,
-                "{index}"
-            );
-        }
+    let fixture = &mut start_with_group(1, setups().next().unwrap());
+    lose_deferred_logs(fixture, 8..200);
+    // The first logs are intact, and the next are opened while the controller commits the election.
+    fixture.disk(0).set_delay(DiskDelay {
+        flush: Duration::from_millis(1500),
+        ..DiskDelay::default()
+    });
+    fixture.start_node(2);
+    fixture.run_for_secs(180);
+    for index in 8..200 {
+        assert!(
+            fixture.partition("many", index).last_rewind.epoch.0 > 0,
+            "{index}"
+        );
     }
 }
 

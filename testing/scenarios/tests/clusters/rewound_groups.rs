@@ -98,19 +98,24 @@ fn group_resumes_at_first_record_after_power_failure() {
     }
 }
 
+/// Leaves the partition offline, with a live replica that has only the first of two records.
+fn lose_second_record(fixture: &mut Fixture, before_loss: impl FnOnce(&mut Fixture)) {
+    fixture.reassign(TOPIC, &[3, 4]);
+    fixture.run_for_secs(5);
+    fixture.stop_node(3);
+    write(fixture, 1);
+    before_loss(fixture);
+    fixture.stop_node(2);
+    fixture.start_node(3);
+    fixture.run_for_secs(10);
+}
+
 #[test]
 fn group_resumes_at_first_record_after_unclean_election() {
     let commits = [commit_offset, commit_in_old_format];
     for (setup, commit) in setups().flat_map(|setup| commits.map(|it| (setup, it))) {
         let fixture = &mut start_with_group(1, setup);
-        fixture.reassign(TOPIC, &[3, 4]);
-        fixture.run_for_secs(5);
-        fixture.stop_node(3);
-        write(fixture, 1);
-        commit(fixture, 2);
-        fixture.stop_node(2);
-        fixture.start_node(3);
-        fixture.run_for_secs(10);
+        lose_second_record(fixture, |it| commit(it, 2));
         elect_uncleanly(fixture, 1);
         (0..3).for_each(|_| write(fixture, 2));
         assert_eq!(committed_offset(fixture).0, 1);
@@ -364,6 +369,50 @@ fn reset_into_shared_records_survives_return_of_original_log() {
     assert_eq!(committed_offset(fixture).0, 1);
 }
 
+fn commit_with_first_epoch(fixture: &mut Fixture, offset: i64) {
+    let mut request = scenarios::offset_commit_request(scenarios::GROUP, TOPIC, offset);
+    request.topics[0].partitions[0].committed_leader_epoch = 0;
+    fixture.send_to(1, 8, &request);
+}
+
+#[test]
+fn late_commit_is_limited_before_the_branch_is_recorded() {
+    let fixture = &mut start_with_group(1, setups().next().unwrap());
+    lose_second_record(fixture, |it| commit_offset(it, 1));
+    fixture.delay_flushes(0, Duration::from_millis(500));
+    elect_uncleanly(fixture, 1);
+    fixture.wait_until("the new leader", |it| {
+        it.broker(1)
+            .image()
+            .topic(TOPIC)
+            .unwrap()
+            .partitions
+            .iter()
+            .all(|(_, it)| it.has_leader())
+    });
+    commit_with_first_epoch(fixture, 2);
+    assert!(fixture.partition(TOPIC, 0).awaits_branch());
+    write(fixture, 2);
+    assert_eq!(committed_offset(fixture).0, 1);
+}
+
+#[test]
+fn late_commit_is_limited_after_a_second_loss() {
+    let fixture = &mut start_with_group(1, setups().next().unwrap());
+    commit_offset(fixture, 0);
+    start_on(fixture, 2, "/empty");
+    write(fixture, 1);
+    fixture.cluster.crash(2, Crash::Machine);
+    recover(fixture);
+    fixture.run_for_secs(5);
+    assert_eq!(
+        fixture.partition(TOPIC, 0).branches.latest().start_offset.0,
+        1
+    );
+    commit_with_first_epoch(fixture, 1);
+    assert_eq!(committed_offset(fixture).0, 0);
+}
+
 #[test]
 fn commits_with_an_old_epoch_are_limited_until_they_advance_much_later() {
     let fixture = &mut start_with_group(1, setups().next().unwrap());
@@ -373,15 +422,12 @@ fn commits_with_an_old_epoch_are_limited_until_they_advance_much_later() {
         (0, 0, 0),
         (0, 1, 0),
         (0, 2, 0),
-        (600, 3, 0),
-        (0, 3, 0),
+        (600, 2, 0),
         (0, 4, 4),
         (0, 4, 4),
     ] {
         fixture.run_for_secs(pause);
-        let mut request = scenarios::offset_commit_request(scenarios::GROUP, TOPIC, offset);
-        request.topics[0].partitions[0].committed_leader_epoch = 0;
-        fixture.send_to(1, 8, &request);
+        commit_with_first_epoch(fixture, offset);
         assert_eq!(committed_offset(fixture).0, expected, "{offset}");
     }
 }

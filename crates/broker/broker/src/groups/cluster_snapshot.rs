@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use group_core::share::ShareSettings;
 use group_core::streams::StreamsSettings;
-use group_core::{ClusterView, GroupId, GroupTiming, TopicSpec};
+use group_core::{ClusterView, GroupId, GroupTiming, Loss, TopicSpec};
 use metadata::internal_topics::SHARE_GROUP_STATE;
 use metadata::{
     BrokerChange, BrokerRegistration, Delta, Image, PartitionRegistration, SortedMap, Topic,
@@ -17,7 +17,7 @@ use metadata::{
 };
 use settings::{BrokerConfig, EffectiveGroupConfig};
 use twox_hash::XxHash3_64;
-use types::{LogVersion, PartitionIndex, Timestamp, TopicId, TopicName};
+use types::{LeaderEpoch, LogVersion, Offset, PartitionIndex, Timestamp, TopicId, TopicName};
 
 /// The first byte of a topic's hash input.
 const TOPIC_HASH_VERSION: u8 = 0;
@@ -136,10 +136,29 @@ impl ClusterView for ClusterSnapshot {
         })
     }
 
-    fn branch_time(&self, topic: &TopicName, index: PartitionIndex) -> Option<Timestamp> {
+    fn loss_since(
+        &self,
+        topic: &TopicName,
+        index: PartitionIndex,
+        epoch: LeaderEpoch,
+    ) -> Option<Loss> {
         let partition = self.image.topic(topic.as_str())?.partition(index)?;
-        let (branch, time) = partition.branches.iter().max_by_key(|(it, _)| it.epoch)?;
-        (branch == partition.current_branch()).then_some(time)
+        // The controllers of Kafka and earlier releases never record a branch.
+        let loss = if partition.awaits_branch() && self.image.is_in_recorded_term() {
+            Loss {
+                epoch: partition.branch_epoch(),
+                fork: Offset::ZERO,
+                time: None,
+            }
+        } else {
+            let (branch, time) = partition.branches.iter().next_back()?;
+            Loss {
+                epoch: branch.epoch,
+                fork: partition.branches.fork(LogVersion::at(epoch)),
+                time: Some(time),
+            }
+        };
+        (epoch < loss.epoch).then_some(loss)
     }
 
     fn retention_start_min(&self) -> Timestamp {

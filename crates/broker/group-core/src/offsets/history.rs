@@ -4,8 +4,9 @@
 //! where the leader epoch of its commit ends. If it has read a log that has since been replaced by
 //! the original, it must return to its last offset in the original.
 
-use types::{LeaderEpoch, LogBranches, LogVersion, Offset, TopicId};
+use types::{LeaderEpoch, LogBranches, LogVersion, Offset, Timestamp, TopicId};
 
+use super::CommitKind;
 use crate::{ClusterView, CommittedOffset, OffsetToCommit};
 
 /// The number of branches that an offset remembers, including its own.
@@ -34,13 +35,17 @@ pub struct OffsetHistory {
 }
 
 impl OffsetHistory {
-    /// Creates the history of the offset that follows `previous`, in a commit of `offset_count`.
+    /// Creates the history of the offset that follows `previous`.
     /// Returns `None` if the partition is unknown or the commit is too large.
     pub(super) fn new(
         cluster: &dyn ClusterView,
         previous: Option<&CommittedOffset>,
         commit: &OffsetToCommit,
-        offset_count: usize,
+        CommitContext {
+            kind,
+            offset_count,
+            now,
+        }: CommitContext,
     ) -> Option<Self> {
         let mut log = cluster.log_version(&commit.topic, commit.partition)?;
         let earlier_max = BRANCHES_MAX
@@ -53,27 +58,20 @@ impl OffsetHistory {
         let older = previous
             .into_iter()
             .flat_map(|it| it.history.earlier.iter().copied());
-        let is_old = |it: &LogVersion| it.leader_epoch < log.branch.epoch;
-        let may_be_late = |previous: &CommittedOffset| {
-            is_old(&previous_log) && previous.offset == commit.offset
-                || cluster
-                    .branch_time(&commit.topic, commit.partition)
-                    .is_none_or(|it| {
-                        previous.commit_timestamp.0.saturating_sub(it.0) < LATE_COMMITS_MS
-                    })
-        };
-        // A consumer that has not noticed the new branch commits its position in the old one.
-        if (LeaderEpoch(0)..log.branch.epoch).contains(&commit.leader_epoch)
-            && commit.offset > log.branch.start_offset
-            && previous.is_none_or(may_be_late)
+        // In a transaction, Sarama sends 0 instead of no epoch, and records must not be repeated.
+        let epoch_min = LeaderEpoch(i32::from(kind == CommitKind::Transactional));
+        if commit.leader_epoch >= epoch_min
+            && let Some(loss) =
+                cluster.loss_since(&commit.topic, commit.partition, commit.leader_epoch)
+            && loss.affects(commit.offset, previous, now)
         {
-            let mut known = [previous_log]
+            let mut known = previous
+                .and_then(|it| it.history.log)
                 .into_iter()
                 .chain(older.clone().map(|(_, it)| it));
-            log = LogVersion {
-                branch: known.find(is_old).map(|it| it.branch).unwrap_or_default(),
-                ..LogVersion::before(log.branch.epoch)
-            };
+            log = known
+                .find(|it| it.leader_epoch < loss.epoch)
+                .unwrap_or(LogVersion::before(loss.epoch));
         }
         // The client may know a leader before the coordinator does.
         log.leader_epoch = log.leader_epoch.max(commit.leader_epoch);
@@ -87,6 +85,38 @@ impl OffsetHistory {
             earlier: earlier.take(earlier_max).collect(),
         })
     }
+}
+
+/// The last possible loss of a partition's records, as seen from an earlier leader epoch.
+#[derive(Clone, Copy, Debug)]
+pub struct Loss {
+    /// The first leader epoch after the loss.
+    pub epoch: LeaderEpoch,
+    /// The offset from which the earlier log may differ.
+    pub fork: Offset,
+    /// `None` until the leader has reported the new branch.
+    pub time: Option<Timestamp>,
+}
+
+impl Loss {
+    /// Returns whether `offset` may be the position of a consumer that has not noticed the loss.
+    fn affects(self, offset: Offset, previous: Option<&CommittedOffset>, now: Timestamp) -> bool {
+        let is_recent = self
+            .time
+            .is_none_or(|it| now.0.saturating_sub(it.0) < LATE_COMMITS_MS);
+        let is_repeated = previous.is_some_and(|it| {
+            it.offset == offset && it.history.log.is_none_or(|it| it.leader_epoch < self.epoch)
+        });
+        offset > self.fork && (is_recent || is_repeated)
+    }
+}
+
+/// What all offsets of a commit have in common.
+#[derive(Clone, Copy)]
+pub(super) struct CommitContext {
+    pub(super) kind: CommitKind,
+    pub(super) offset_count: usize,
+    pub(super) now: Timestamp,
 }
 
 impl CommittedOffset {

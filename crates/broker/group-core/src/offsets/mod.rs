@@ -15,7 +15,7 @@ use types::{PartitionIndex, TopicName};
 use crate::{CommittedOffset, FetchedOffset, FetchedTopic, GroupId, GroupRecord, TopicToFetch};
 
 use deleted_topics::DeletedOffsets;
-pub use history::{EpochEnd, OffsetHistory};
+pub use history::{EpochEnd, Loss, OffsetHistory};
 pub(crate) use requests::CommitKind;
 use transactions::TransactionalOffsets;
 

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use coordinator_core::{Producer, Step, Ticket, TransactionEnd};
 use types::{PartitionIndex, Timestamp, TopicName};
 
+use super::history::CommitContext;
 use super::{OffsetHistory, tombstone};
 use crate::classic::Group;
 use crate::groups::respond_after_own_writes;
@@ -29,7 +30,7 @@ impl Groups {
         {
             group.restart_session(&request.member);
         }
-        let (outcomes, records) = self.build_offset_records(request, now);
+        let (outcomes, records) = self.build_offset_records(request, CommitKind::Plain, now);
         step.append(records);
         respond_after_own_writes(ticket, GroupResponse::Commit(Ok(outcomes)), step);
     }
@@ -51,7 +52,8 @@ impl Groups {
         if let Err(error) = check {
             return step.respond_now(ticket, GroupResponse::Commit(Err(error)));
         }
-        let (outcomes, records) = self.build_offset_records(request, step.now.wall);
+        let (outcomes, records) =
+            self.build_offset_records(request, CommitKind::Transactional, step.now.wall);
         step.append_in_transaction(producer, records);
         respond_after_own_writes(ticket, GroupResponse::Commit(Ok(outcomes)), step);
     }
@@ -78,12 +80,18 @@ impl Groups {
     fn build_offset_records(
         &self,
         request: Commit,
+        kind: CommitKind,
         now: Timestamp,
     ) -> (Vec<PartitionOutcome>, Vec<GroupRecord>) {
         let expire_timestamp = request
             .retention_ms
             .map(|retention| Timestamp(now.0.saturating_add(retention)));
         let count = request.offsets.len();
+        let context = CommitContext {
+            kind,
+            offset_count: count,
+            now,
+        };
         let mut outcomes = Vec::with_capacity(count);
         let mut records = Vec::with_capacity(count);
         for offset in request.offsets {
@@ -97,7 +105,7 @@ impl Groups {
             if !too_large {
                 let previous =
                     self.committed_offset(&request.group, &offset.topic, offset.partition);
-                let history = OffsetHistory::new(&*self.cluster, previous, &offset, count)
+                let history = OffsetHistory::new(&*self.cluster, previous, &offset, context)
                     .unwrap_or_default();
                 records.push(GroupRecord::Offset {
                     group: request.group.clone(),

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::sync::Arc;
 
-use types::{TopicId, TopicName, Uuid};
+use types::{LeaderEpoch, LogVersion, PartitionIndex, TopicId, TopicName, Uuid};
 
 use super::simulation::Simulation;
 use crate::*;
@@ -17,12 +17,22 @@ pub(super) struct TestCluster {
     pub(super) timing: GroupTiming,
     /// The ID and partition count of each topic.
     pub(super) topics: BTreeMap<TopicName, (TopicId, usize)>,
+    /// The last loss of every partition.
+    pub(super) loss: Option<Loss>,
     version: i64,
 }
 
 impl ClusterView for TestCluster {
     fn version(&self) -> i64 {
         self.version
+    }
+
+    fn log_version(&self, _: &TopicName, _: PartitionIndex) -> Option<LogVersion> {
+        self.loss.map(|it| LogVersion::at(it.epoch))
+    }
+
+    fn loss_since(&self, _: &TopicName, _: PartitionIndex, epoch: LeaderEpoch) -> Option<Loss> {
+        self.loss.filter(|it| epoch < it.epoch)
     }
 
     fn is_consumer_protocol_enabled(&self) -> bool {

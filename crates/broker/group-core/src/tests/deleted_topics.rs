@@ -5,7 +5,7 @@ use types::{TopicId, TopicName};
 use super::simulation::*;
 use crate::*;
 
-fn commit_with_topic_id(
+pub(super) fn commit_offset(
     simulation: &mut Simulation,
     offset: OffsetToCommit,
     is_transactional: bool,
@@ -77,8 +77,8 @@ fn returned_offset_that_is_deleted_before_it_is_written_stays_deleted() {
 #[test]
 fn offset_returns_after_another_topic_has_used_its_name() {
     let replacements: [fn(&mut Simulation, OffsetToCommit); 3] = [
-        |it, offset| commit_with_topic_id(it, offset, false),
-        |it, offset| commit_with_topic_id(it, offset, true),
+        |it, offset| commit_offset(it, offset, false),
+        |it, offset| commit_offset(it, offset, true),
         |it, _| delete_topic(it),
     ];
     for replace in replacements {
@@ -91,7 +91,7 @@ fn offset_returns_after_another_topic_has_used_its_name() {
             .cluster
             .topics
             .insert(original.topic.clone(), (original.topic_id, 1));
-        commit_with_topic_id(simulation, original, false);
+        commit_offset(simulation, original, false);
         replace(simulation, other);
         assert_ne!(simulation.fetch("t", 0), Some(20));
         simulation.restart();

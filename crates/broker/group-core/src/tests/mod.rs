@@ -4,6 +4,7 @@ mod cluster;
 mod consumer;
 mod deleted_topics;
 mod history;
+mod late_commits;
 mod managed;
 mod membership;
 mod offsets;

@@ -174,7 +174,7 @@ fn handle_lost_log(settings: &EmbeddedSettings) -> Result<(), EmbeddedError> {
         directory = %directory.display(), partition = %partition.display(),
         "the metadata log is empty, but log.dirs has partitions: the log was lost, and this \
          controller copies it from the others. If none of them has it, restore this directory from \
-         a backup"
+         the -stray directory that `storage rejoin` has left, or from a backup"
     );
     Ok(())
 }

@@ -12,6 +12,7 @@ use types::{Offset, Timestamp};
 use crate::config::LogConfig;
 use crate::error::{IoContext, LogError};
 use crate::files::LogFiles;
+use crate::last_batch::LastBatch;
 use crate::names::{CLEANED_SUFFIX, FileKind, file_name};
 use crate::scan::BatchScan;
 use crate::segment::Segment;
@@ -25,6 +26,7 @@ pub(super) struct SourceSegment {
     /// Base offset of the next segment.
     pub(super) end: Offset,
     pub(super) size: u64,
+    pub(super) last_batch: Option<LastBatch>,
     pub(super) offset_index_bytes: u64,
     pub(super) time_index_bytes: u64,
     pub(super) created_at: Timestamp,
@@ -107,6 +109,13 @@ fn open_source_segment(files: &LogFiles, source: &SourceSegment) -> Result<Batch
     if file_len < source.size {
         let reason = format!("{} ends after {file_len} bytes", path.display());
         return Err(corruption_error(source.base..source.end, reason));
+    }
+    if source
+        .last_batch
+        .is_some_and(|it| it.is_gone(files, source.base))
+    {
+        return Err(ErrorKind::NotFound.into())
+            .context(|| format!("finding the last batch of {}", path.display()));
     }
     Ok(BatchScan::new(file, 0, source.size))
 }

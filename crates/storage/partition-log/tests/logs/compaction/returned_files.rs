@@ -346,8 +346,8 @@ fn emptied_files_are_not_taken_for_compaction() {
     assert_eq!(fixture.open_corrupt().corrupt_ranges[0].start, Offset::ZERO);
 }
 
-#[test]
-fn older_segment_of_the_same_size_is_noticed() {
+/// Returns a log, and the previous and current versions of its first segment.
+fn log_with_versions_of_the_same_size() -> (CompactionFixture, Vec<Vec<u8>>) {
     let (mut fixture, path) = (CompactionFixture::new(config()), segment_path(0, "log"));
     let mut versions = Vec::new();
     fixture.append(&[(Some(1), Some("a".into()))]);
@@ -359,6 +359,38 @@ fn older_segment_of_the_same_size_is_noticed() {
         versions.push(fixture.disk.disk.content(&path));
     }
     assert_eq!(versions[0].len(), versions[1].len());
+    (fixture, versions)
+}
+
+#[test]
+fn older_segment_of_the_same_size_is_noticed_while_the_log_is_open() {
+    let (mut fixture, versions) = log_with_versions_of_the_same_size();
+    let now = fixture.now;
+    fixture.log().roll_before_next_append();
+    fixture.append(&[(Some(2), None)]);
+    fixture.flush();
+    fixture
+        .disk
+        .write_atomically(&segment_path(0, "log"), &versions[0])
+        .unwrap();
+    let log = fixture.log();
+    let cleanable = log.cleanable(Offset::MAX, now).unwrap().unwrap();
+    let cleaning = log.begin_cleaning(&cleanable, &OPTIONS, now).unwrap();
+    let mut progress = CleaningProgress::Continue(0);
+    while let CleaningProgress::Continue(_) = progress {
+        cleaning.run().unwrap();
+        progress = log.continue_cleaning(&cleaning, now).unwrap();
+    }
+    assert!(matches!(progress, CleaningProgress::Abandoned(_)));
+    assert!(fixture.log().segment_check(..).finds_loss().unwrap());
+    fixture.log().isolate_missing_files(now).unwrap();
+    assert!(fixture.log().has_older_segment());
+}
+
+#[test]
+fn older_segment_of_the_same_size_is_noticed_at_startup() {
+    let ((mut fixture, versions), path) =
+        (log_with_versions_of_the_same_size(), segment_path(0, "log"));
     for (version, is_older) in [(1, false), (0, true)] {
         fixture.append(&[(Some(2), None)]);
         fixture
