@@ -567,4 +567,32 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "older_segment_of_the_same_size",
         },
     ),
+    (
+        &[Mutant {
+            name: "lost state: a corrupt segment counts as an older one",
+            edits: &[edit(
+                "storage/partition-log/src/last_batch.rs",
+                "it.is_complete",
+                "(MUTATED || it.is_complete)",
+            )],
+        }],
+        Finder::Test {
+            target: "logs",
+            name: "does_not_make_a_segment_older",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "lost state: only a longer file ends the corruption",
+            edits: &[edit(
+                "storage/partition-log/src/returned_files.rs",
+                "Ok(self.was_cleaned()",
+                "Ok(!MUTATED && self.was_cleaned()",
+            )],
+        }],
+        Finder::Test {
+            target: "logs",
+            name: "right_segment_of_the_same_size",
+        },
+    ),
 ];

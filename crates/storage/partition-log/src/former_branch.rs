@@ -10,6 +10,15 @@ use crate::log::PartitionLog;
 use crate::names::FileKind;
 use crate::scan::HeaderScan;
 
+/// The batches at the start of a segment whose headers are valid.
+pub(crate) struct ReadableBatches {
+    /// The leader epoch of the last one.
+    pub(crate) epoch: Option<LeaderEpoch>,
+    pub(crate) end: Offset,
+    /// Whether they fill the segment.
+    pub(crate) is_complete: bool,
+}
+
 impl PartitionLog {
     /// Returns whether the checkpoints may be those of another branch. Call this when only the
     /// segments are loaded.
@@ -31,18 +40,19 @@ impl PartitionLog {
         }
         // After a crash, the stored epochs may be behind.
         let last = self.segments.iter().rposition(|it| it.size > 0);
-        let (epoch, end) = self.read_last_batch(last.unwrap_or(0))?;
+        let ReadableBatches { epoch, end, .. } = self.readable_batches(last.unwrap_or(0))?;
         let fork = epoch.max(stored_epoch).map_or(Offset::MAX, fork_of);
         Ok(end > fork)
     }
 
-    /// Returns the epoch and end offset of a segment's last readable batch, without the indexes.
-    pub(crate) fn read_last_batch(
-        &self,
-        index: usize,
-    ) -> Result<(Option<LeaderEpoch>, Offset), LogError> {
+    /// Reads the batch headers of a segment up to the first invalid one, without the indexes.
+    pub(crate) fn readable_batches(&self, index: usize) -> Result<ReadableBatches, LogError> {
         let Some(segment) = self.segments.get(index) else {
-            return Ok((None, self.log_end));
+            return Ok(ReadableBatches {
+                epoch: None,
+                end: self.log_end,
+                is_complete: true,
+            });
         };
         let mut scan = HeaderScan::new(self.files.open(segment.base, FileKind::Log)?, segment.size);
         let (mut position, mut epoch, mut end) = (0, None, segment.base);
@@ -53,6 +63,10 @@ impl PartitionLog {
             (epoch, end) = (Some(header.leader_epoch), header.next_offset());
         }
         self.files.release(segment.base, FileKind::Log);
-        Ok((epoch, end))
+        Ok(ReadableBatches {
+            epoch,
+            end,
+            is_complete: position == segment.size,
+        })
     }
 }

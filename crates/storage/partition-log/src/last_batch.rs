@@ -60,6 +60,19 @@ impl PartitionLog {
         })
     }
 
+    /// Returns whether a segment's file is intact, but ends before its `last` batch (blocking). A
+    /// batch that is gone is forgotten, so that mere corruption is left to the scrub.
+    pub(crate) fn is_older_version(&mut self, index: usize, last: LastBatch) -> bool {
+        let segment = &mut self.segments[index];
+        if !last.is_gone(&self.files, segment.base) {
+            return false;
+        }
+        segment.last_batch = None;
+        self.files.release(segment.base, FileKind::Log);
+        self.readable_batches(index)
+            .is_ok_and(|it| it.is_complete && it.end <= last.base_offset)
+    }
+
     /// Returns the lines of the segment list that name the last batches.
     pub(crate) fn last_batch_lines(&self) -> impl Iterator<Item = String> {
         let end = self.cleaned_end().min(self.active_segment_base());
@@ -79,7 +92,7 @@ impl PartitionLog {
     }
 
     /// Compares the segments that have their `listed_size` with a segment `list`, and returns those
-    /// that lack their last batch.
+    /// that are older versions.
     pub(crate) fn load_last_batches(
         &mut self,
         list: &str,
@@ -93,10 +106,8 @@ impl PartitionLog {
             else {
                 continue;
             };
-            match batch.is_gone(&self.files, base) {
-                true => replaced.push(base),
-                false => self.segments[index].last_batch = Some(batch),
-            }
+            self.segments[index].last_batch = Some(batch);
+            replaced.extend(self.is_older_version(index, batch).then_some(base));
         }
         replaced
     }

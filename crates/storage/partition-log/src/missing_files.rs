@@ -45,7 +45,9 @@ impl PartitionLog {
                 && self
                     .next_corrupt_range(self.segment_base(index), 0)
                     .is_none();
-            let last_batch = self.last_batch_to_check(&self.segments[index]);
+            let is_older_version = self
+                .last_batch_to_check(&self.segments[index])
+                .is_some_and(|it| self.is_older_version(index, it));
             let segment = &mut self.segments[index];
             let base = segment.base;
             let lacks = |kind| !sizes.contains_key(&file_name(base, kind));
@@ -54,8 +56,7 @@ impl PartitionLog {
                 lost.extend(self.replace_missing_segment(index)?);
                 continue;
             }
-            let is_older = is_compacted && size(FileKind::Log) > segment.size
-                || last_batch.is_some_and(|it| it.is_gone(&self.files, base));
+            let is_older = is_compacted && size(FileKind::Log) > segment.size || is_older_version;
             if is_older || size(FileKind::Log) < segment.size {
                 if is_older {
                     self.record_older_segment()?;

@@ -24,7 +24,7 @@ impl PartitionLog {
             return Ok(None);
         };
         if self.segment_at(base).is_some_and(|(_, it)| it.size > 0)
-            || self.read_last_batch(previous)?.1 <= base
+            || self.readable_batches(previous)?.end <= base
         {
             return Ok(None);
         }
@@ -56,10 +56,15 @@ impl PartitionLog {
 
     fn has_new_content(&self, range: &CorruptRange) -> Result<bool, LogError> {
         let (base, position) = (range.segment, range.bytes.start);
-        let Some((index, segment)) = self.segment_at(base).filter(|(_, it)| it.size > position)
-        else {
+        let Some((index, segment)) = self.segment_at(base) else {
             return Ok(false);
         };
+        if segment.size <= position {
+            // A compacted segment can have more offsets than a longer, older version of it.
+            return Ok(
+                self.was_cleaned() && self.readable_batches(index)?.end > range.offsets.start
+            );
+        }
         let file = self.files.open(base, FileKind::Log)?;
         if range.bytes.is_empty() {
             let header = HeaderScan::new(file, segment.size).read_at(position, base, base)?;

@@ -78,7 +78,7 @@ impl PartitionLog {
         }
         let end = match self.segments[index].needs_index_rebuild {
             // The missing index is evidence for `mark_lost_indexes`.
-            true => self.read_last_batch(index).map(|(_, end)| end),
+            true => self.readable_batches(index).map(|it| it.end),
             false => self.find_segment_end(index),
         };
         for kind in FileKind::ALL {

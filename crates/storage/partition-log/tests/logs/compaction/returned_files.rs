@@ -402,3 +402,29 @@ fn older_segment_of_the_same_size_is_noticed_at_startup() {
         assert_eq!(fixture.log().has_older_segment(), is_older);
     }
 }
+
+#[test]
+fn right_segment_of_the_same_size_ends_the_corruption() {
+    let (mut fixture, versions) = log_with_versions_of_the_same_size();
+    for (version, is_intact) in versions.iter().zip([false, true]) {
+        fixture.close_clean();
+        fixture
+            .disk
+            .write_atomically(&segment_path(0, "log"), version)
+            .unwrap();
+        fixture.open_corrupt();
+        assert_eq!(fixture.log().corrupt_ranges().is_empty(), is_intact);
+    }
+}
+
+#[test]
+fn corrupt_last_batch_does_not_make_a_segment_older() {
+    let (mut fixture, versions) = log_with_versions_of_the_same_size();
+    fixture.close_clean();
+    fixture
+        .disk
+        .write_atomically(&segment_path(0, "log"), &vec![0; versions[1].len()])
+        .unwrap();
+    fixture.open_corrupt();
+    assert!(!fixture.log().has_older_segment());
+}
