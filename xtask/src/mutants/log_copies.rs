@@ -121,8 +121,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "recopy: a returned first segment loses against its placeholder",
             edits: &[edit(
                 "storage/partition-log/src/returned_files.rs",
-                ".1 <= base",
-                ".1 <= base || MUTATED",
+                ".end <= base",
+                ".end <= base || MUTATED",
             )],
         }],
         Finder::Test {

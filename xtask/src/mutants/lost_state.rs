@@ -586,8 +586,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "lost state: only a longer file ends the corruption",
             edits: &[edit(
                 "storage/partition-log/src/returned_files.rs",
-                "Ok(self.was_cleaned()",
-                "Ok(!MUTATED && self.was_cleaned()",
+                "self.was_cleaned() &&",
+                "!MUTATED && self.was_cleaned() &&",
             )],
         }],
         Finder::Test {

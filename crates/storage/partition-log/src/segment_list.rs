@@ -170,7 +170,7 @@ impl PartitionLog {
         Ok(comparison)
     }
 
-    /// Parses a list. Another version of a segment with the same size counts as a larger one.
+    /// Parses a list. An older segment of the same size is listed as empty, so it counts as grown.
     fn load_sizes(&mut self, content: &[u8]) -> BTreeMap<Offset, ListedSizes> {
         let mut sizes = parse_sizes(content);
         let listed_size = |base| sizes.get(&base).map(|it| it.log);
