@@ -119,6 +119,18 @@ fn count_share_state_elections(image: &Image) -> (TopicId, i64) {
     (topic.id, epochs.sum())
 }
 
+/// Returns whether a partition has a new branch that is about to be recorded. Kafka and earlier
+/// releases neither report nor record branches, so theirs may be of any age.
+fn has_just_branched(image: &Image, partition: &PartitionRegistration) -> bool {
+    partition.awaits_branch()
+        && image.is_in_recorded_term()
+        && (partition.awaits_branch_of_rewind()
+            || partition.leader_epoch == partition.branch_epoch()
+                && image
+                    .broker(partition.leader)
+                    .is_some_and(|it| image.directory_history(it.id).describes(it)))
+}
+
 impl ClusterView for ClusterSnapshot {
     fn version(&self) -> i64 {
         self.image.position().offset.0
@@ -143,8 +155,7 @@ impl ClusterView for ClusterSnapshot {
         epoch: LeaderEpoch,
     ) -> Option<Loss> {
         let partition = self.image.topic(topic.as_str())?.partition(index)?;
-        // The controllers of Kafka and earlier releases never record a branch.
-        let loss = if partition.awaits_branch() && self.image.is_in_recorded_term() {
+        let loss = if has_just_branched(&self.image, partition) {
             Loss {
                 epoch: partition.branch_epoch(),
                 fork: Offset::ZERO,
@@ -369,6 +380,37 @@ mod tests {
         let (config, _) = BrokerConfig::from_properties(&properties, "localhost").unwrap();
         let empty = ClusterSnapshot::empty(&Arc::new(config));
         replay(&empty, &records.concat())
+    }
+
+    #[test]
+    fn unclean_election_of_an_earlier_release_is_not_new() {
+        let cluster = example_cluster();
+        let term = metadata::Term {
+            id: ORDERS_ID,
+            log: ORDERS_ID,
+            start: cluster.image.position(),
+            previous_end: None,
+        };
+        let mut records = cluster.image.term_records(term);
+        // The controller has no directory history of this process.
+        records.push(
+            RegisterBrokerRecord {
+                broker_id: 5,
+                incarnation_id: Uuid::from_u128(5),
+                ..Default::default()
+            }
+            .into(),
+        );
+        let image = replay(&cluster, &records).image;
+        for (leader, epoch, is_new) in [(1, 3, true), (1, 4, false), (5, 3, false)] {
+            let partition = PartitionRegistration {
+                leader: types::BrokerId(leader),
+                leader_epoch: LeaderEpoch(epoch),
+                last_unclean_epoch: Some(LeaderEpoch(3)),
+                ..Default::default()
+            };
+            assert_eq!(has_just_branched(&image, &partition), is_new);
+        }
     }
 
     #[test]

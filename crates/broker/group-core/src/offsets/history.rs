@@ -105,7 +105,11 @@ impl Loss {
             .time
             .is_none_or(|it| now.0.saturating_sub(it.0) < LATE_COMMITS_MS);
         let is_repeated = previous.is_some_and(|it| {
-            it.offset == offset && it.history.log.is_none_or(|it| it.leader_epoch < self.epoch)
+            it.offset == offset
+                && match it.history.log {
+                    Some(log) => log.leader_epoch < self.epoch,
+                    None => self.time > Some(it.commit_timestamp),
+                }
         });
         offset > self.fork && (is_recent || is_repeated)
     }
