@@ -98,7 +98,9 @@ fn success_response(success: &ShareHeartbeatSuccess) -> Response {
         }
     });
     Response {
-        member_id: Some(success.member.as_str().into()),
+        // librdkafka reads the ID up to the next zero byte, which is normally the first of the
+        // epoch. Epochs are higher after a rollback. Members choose their own IDs anyway.
+        member_id: (success.member_epoch.0 < 1 << 24).then(|| success.member.as_str().into()),
         member_epoch: success.member_epoch.0,
         heartbeat_interval_ms: quotas::milliseconds(success.heartbeat_interval),
         assignment,
@@ -115,5 +117,23 @@ fn error_response(error: ErrorCode, message: impl Display) -> Response {
         error_code: error.code(),
         error_message: error_message(message),
         ..Response::default()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn member_id_is_omitted_before_an_epoch_without_a_leading_zero() {
+        for (epoch, has_id) in [(0x00ff_ffff, true), (0x0100_0000, false)] {
+            let success = ShareHeartbeatSuccess {
+                member: group_core::MemberId::new("a"),
+                member_epoch: GroupEpoch(epoch),
+                heartbeat_interval: std::time::Duration::ZERO,
+                assignment: None,
+            };
+            assert_eq!(success_response(&success).member_id.is_some(), has_id);
+        }
     }
 }
