@@ -28,6 +28,13 @@ impl State {
         tracing::info!("became the active controller (controller epoch {epoch})");
         self.record_election(now, epoch);
         self.active_epoch = Some(epoch);
+        // The in-memory store begins an epoch without a record.
+        if self.epoch_start.epoch < epoch {
+            self.epoch_start = metadata::Position {
+                epoch,
+                offset: self.image.position().offset.next(),
+            };
+        }
         self.leader = (epoch, Some(self.settings.node_id));
         self.cluster_settings.cluster_id = self.cluster_id().unwrap_or_default();
         self.sessions.reset_sessions(&self.image, now.instant);
