@@ -40,7 +40,7 @@ pub struct BrokerReport {
 pub type BrokerReports = BTreeMap<i32, Result<BrokerReport, ClientError>>;
 
 /// The state of the cluster that affects the result of an unclean election.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct ElectionConditions {
     /// Whether the controller chooses the most complete log.
     pub compares_logs: bool,

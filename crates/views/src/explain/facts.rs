@@ -2,7 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use client::{EpochEnd, Loss, PartitionName, PartitionState, ReplicaLog, ReplicaProblem};
+use client::{
+    ElectionConditions, EpochEnd, Loss, PartitionName, PartitionState, ReplicaLog, ReplicaProblem,
+};
 
 use crate::remote::TieredPartition;
 
@@ -15,10 +17,7 @@ pub struct PartitionSnapshot {
     pub(crate) min_in_sync: usize,
     /// The topic's `unclean.leader.election.enable`.
     pub(crate) unclean_enabled: bool,
-    /// Whether the controller is known to compare logs. Only queried if there is no leader.
-    pub(crate) compares_logs: bool,
-    /// Whether restored metadata may lack some replicas. Only queried if there is no leader.
-    pub(crate) has_unaccepted_rollback: bool,
+
     /// The replicas that an ongoing reassignment is removing.
     pub(crate) removing: Vec<i32>,
     /// Keyed by broker ID.
@@ -37,6 +36,8 @@ pub(crate) struct ReplicaSnapshot {
     pub(crate) problems: Vec<ReplicaProblem>,
     /// The records that this replica has set aside.
     pub(crate) set_aside: Vec<ReplicaProblem>,
+    /// `None` if the partition has a leader, or the broker is fenced or has not responded.
+    pub(crate) conditions: Option<ElectionConditions>,
 }
 
 /// A broker's registration state according to the controller.
@@ -63,6 +64,25 @@ pub(crate) enum ProbeError {
 }
 
 impl PartitionSnapshot {
+    fn conditions(&self) -> impl Iterator<Item = ElectionConditions> {
+        self.replicas.values().filter_map(|it| it.conditions)
+    }
+
+    /// Returns whether the controller is known to compare logs.
+    pub(crate) fn compares_logs(&self) -> bool {
+        self.conditions().any(|it| it.compares_logs)
+    }
+
+    /// Returns whether restored metadata may lack some replicas of a partition without a leader.
+    pub(crate) fn may_lack_replicas(&self) -> bool {
+        self.state.leader < 0
+            && self
+                .conditions()
+                .map(|it| it.has_unaccepted_rollback)
+                .max()
+                .unwrap_or(true)
+    }
+
     /// Returns a replica's log, or `None` if it could not be queried.
     pub(crate) fn log(&self, broker: i32) -> Option<&ReplicaLog> {
         self.replicas.get(&broker)?.log.as_ref().ok()

@@ -55,6 +55,10 @@ pub fn snapshot_with_logs(
                 log,
                 problems,
                 set_aside: Vec::new(),
+                conditions: Some(client::ElectionConditions {
+                    compares_logs: true,
+                    has_unaccepted_rollback: false,
+                }),
             },
         );
     }
@@ -75,8 +79,7 @@ pub fn snapshot_with_logs(
             last_known_eligible: Vec::new(),
         },
         min_in_sync: 2,
-        compares_logs: true,
-        has_unaccepted_rollback: false,
+
         unclean_enabled: false,
         removing: Vec::new(),
         replicas,

@@ -108,18 +108,7 @@ fn collect(name: &PartitionName, cluster: &mut Cluster) -> Result<PartitionSnaps
             .map(|result| result.unwrap_or_else(|panic| resume_unwind(panic)))
             .collect()
     });
-    let live = state
-        .replicas
-        .iter()
-        .filter_map(|id| brokers.get(id))
-        .filter(|it| !it.fenced);
-    let conditions = Vec::from_iter(
-        live.filter(|_| state.leader < 0)
-            .filter_map(|it| cluster.election_conditions(&it.broker).ok()),
-    );
     Ok(PartitionSnapshot {
-        compares_logs: conditions.iter().any(|it| it.compares_logs),
-        has_unaccepted_rollback: conditions.iter().any(|it| it.has_unaccepted_rollback),
         partition: name.clone(),
         min_in_sync: min_in_sync.unwrap_or(1),
         unclean_enabled: unclean.values().next().is_some_and(|value| value == "true"),
@@ -143,6 +132,7 @@ fn collect_replica_state(
             log: Err(ProbeError::Unreachable("it has no address".to_owned())),
             problems: Vec::new(),
             set_aside: Vec::new(),
+            conditions: None,
         };
     };
     let (log, problems) = match cluster.replica_problems(&broker.broker, &name.topic) {
@@ -160,6 +150,8 @@ fn collect_replica_state(
         Err(error) => (Err(to_probe_error(&error)), Vec::new()),
     };
     let (set_aside, problems) = problems.into_iter().partition(|it| it.is_set_aside());
+    let conditions =
+        (state.leader < 0 && !broker.fenced).then(|| cluster.election_conditions(&broker.broker));
     ReplicaSnapshot {
         status: match broker.fenced {
             true => BrokerStatus::Fenced,
@@ -168,6 +160,7 @@ fn collect_replica_state(
         log,
         problems,
         set_aside,
+        conditions: conditions.and_then(Result::ok),
     }
 }
 

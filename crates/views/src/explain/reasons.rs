@@ -44,7 +44,7 @@ impl Candidate {
                 .as_ref()
                 .is_none_or(|it| it.unreachable_replicas.is_empty())
             && (facts.is_complete(self.broker)
-                || !facts.lacks_last_log() && !facts.has_unaccepted_rollback)
+                || !facts.lacks_last_log() && !facts.may_lack_replicas())
     }
 }
 
@@ -506,7 +506,7 @@ fn offline_advice(facts: &PartitionSnapshot, candidates: &[Candidate]) -> Vec<St
     let chosen = predicted_leader(facts, candidates);
     let better = chosen.and_then(|it| it.loss.as_ref()?.held_by);
     if let Some(chosen) = chosen {
-        if let Some(better) = better.filter(|&id| !facts.compares_logs && facts.is_up(id)) {
+        if let Some(better) = better.filter(|&id| !facts.compares_logs() && facts.is_up(id)) {
             advice.push(format!(
                 "Stop broker {} before an unclean election: the controller may not compare logs, \
                  and broker {better} has more records.",
@@ -544,7 +544,7 @@ pub(crate) fn predicted_leader<'a>(
         });
         (
             facts.is_complete(id),
-            log.filter(|_| facts.compares_logs),
+            log.filter(|_| facts.compares_logs()),
             facts.awaited_last_leader() == Some(id),
         )
     })?;

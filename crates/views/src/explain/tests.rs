@@ -270,7 +270,9 @@ fn replica_that_reports_missing_records_is_not_complete() {
 #[test]
 fn controller_without_comparison_elects_first_live_replica() {
     let mut facts = snapshot_with_logs(-1, &[1], [None, Some(log(&[5])), Some(log(&[5, 5]))]);
-    facts.compares_logs = false;
+    for replica in facts.replicas.values_mut() {
+        replica.conditions.as_mut().unwrap().compares_logs = false;
+    }
     let explanation = explain(&facts);
     assert_eq!(
         predicted_leader(&facts, &explanation.candidates).map(|it| it.broker),
@@ -285,7 +287,19 @@ fn loss_is_unknown_while_the_last_complete_log_is_missing() {
     let candidate = explain(&facts).candidates.remove(0);
     assert!(candidate.is_loss_exact(&facts));
     let mut restored = facts.clone();
-    restored.has_unaccepted_rollback = true;
+    restored
+        .replicas
+        .get_mut(&1)
+        .unwrap()
+        .conditions
+        .as_mut()
+        .unwrap()
+        .has_unaccepted_rollback = true;
+    assert!(!candidate.is_loss_exact(&restored));
+    restored
+        .replicas
+        .values_mut()
+        .for_each(|it| it.conditions = None);
     assert!(!candidate.is_loss_exact(&restored));
     let replica = facts.replicas.get_mut(&1).unwrap();
     replica.set_aside = std::mem::take(&mut replica.problems);
