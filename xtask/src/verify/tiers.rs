@@ -116,6 +116,10 @@ pub(super) fn long(seed: u64, third_party: Option<&Path>) -> Vec<Step> {
         suite("upgrade"),
         suite("package"),
         task("clients", "conformance"),
+        task(
+            "restored-clients",
+            "conformance --only highwater --restored kcat java java-tools go python",
+        ),
         third_party_suites,
     ]);
     steps

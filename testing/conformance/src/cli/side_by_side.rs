@@ -24,6 +24,9 @@ pub(super) struct Options {
     /// Number of brokers
     #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u8).range(1..=9))]
     nodes: u8,
+    /// Restore Highwater before each built-in suite, which makes its epochs jump
+    #[arg(long, conflicts_with = "nodes")]
+    restored: bool,
     /// Directory with the scripts that run other projects' test suites, which are skipped without
     /// it
     #[arg(long, value_name = "DIR")]
@@ -147,7 +150,7 @@ fn run_suite(name: &str, kind: &BrokerKind, clients: &Clients, options: &Options
             SuiteResults { outcomes, tally }
         }
         _ => {
-            let outcomes = run_checks(name, kind, clients, nodes);
+            let outcomes = run_checks(name, kind, clients, options);
             SuiteResults::from_outcomes(
                 outcomes.unwrap_or_else(|error| vec![Outcome::of::<()>(name, Err(error))]),
             )
@@ -163,14 +166,17 @@ fn run_checks(
     name: &str,
     kind: &BrokerKind,
     clients: &Clients,
-    nodes: usize,
+    options: &Options,
 ) -> Result<Vec<Outcome>, Failure> {
     let suite = checks::SUITES.iter().find(|(suite, _)| *suite == name);
     let (_, run) = suite.ok_or("unknown suite")?;
-    let mut broker = match nodes {
+    let mut broker = match options.nodes.into() {
         1 => Broker::start(kind.clone(), &[])?,
         nodes => Broker::start_in_cluster(kind.clone(), &[], nodes)?,
     };
+    if options.restored {
+        broker.restore()?;
+    }
     let outcomes = run(clients, &mut broker);
     if Tally::of(&outcomes).failed > 0 && std::env::var_os("KEEP_BROKERS").is_some() {
         println!("  kept in {}", broker.keep().display());

@@ -360,6 +360,30 @@ impl Broker {
         Ok(())
     }
 
+    /// Restarts a standalone Highwater broker as if its directory were a restored backup.
+    pub fn restore(&mut self) -> Result<(), Failure> {
+        let BrokerKind::Highwater(program) = self.kind.clone() else {
+            return Ok(());
+        };
+        let run = |arguments: &[&str]| {
+            Run::new(&program)
+                .args(arguments)
+                .output()?
+                .require_success()
+                .map(drop)
+        };
+        self.stop()?;
+        run(&[
+            "cluster",
+            "declare-restore",
+            &self.properties_path().display().to_string(),
+        ])?;
+        self.start_and_wait()?;
+        super::cluster::until(START_TIMEOUT, "the restore is accepted", || {
+            run(&["-b", &self.bootstrap(), "cluster", "accept-history"]).map(Some)
+        })
+    }
+
     /// Kills the broker with SIGKILL.
     pub fn kill(&mut self) {
         if let Some(cluster) = &mut self.cluster {
