@@ -572,8 +572,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "lost state: a corrupt segment counts as an older one",
             edits: &[edit(
                 "storage/partition-log/src/last_batch.rs",
-                "it.is_complete",
-                "(MUTATED || it.is_complete)",
+                "found.bytes == segment.size",
+                "(MUTATED || found.bytes == segment.size)",
             )],
         }],
         Finder::Test {

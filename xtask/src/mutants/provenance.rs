@@ -498,9 +498,9 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         &[Mutant {
             name: "a recreated topic waits for its volumes",
             edits: &[edit(
-                "broker/replicas/src/partitions/origin.rs",
-                "recovery.had_other_topic",
-                "recovery.had_other_topic && !MUTATED",
+                "storage/partition-log/src/directory.rs",
+                "log.record_displacement()?;",
+                "if !MUTATED { log.record_displacement()?; }",
             )],
         }],
         Finder::Test {

@@ -480,4 +480,18 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "once_it_has_caught_up",
         },
     ),
+    (
+        &[Mutant {
+            name: "a restart forgets that a topic was recreated",
+            edits: &[edit(
+                "storage/partition-log/src/incomplete.rs",
+                "content == OTHER_TOPIC",
+                "content == OTHER_TOPIC && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "recreated_topic_gets_leader_if",
+        },
+    ),
 ];

@@ -494,4 +494,18 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "larger_segment_from_backup",
         },
     ),
+    (
+        &[Mutant {
+            name: "files: a follower overlooks a hole",
+            edits: &[edit(
+                "storage/partition-log/src/append.rs",
+                "writer.has_unchecked_writes = true;",
+                "writer.has_unchecked_writes = !MUTATED;",
+            )],
+        }],
+        Finder::Test {
+            target: "logs",
+            name: "hole_between_the_appends",
+        },
+    ),
 ];

@@ -168,6 +168,14 @@ impl Image {
         self.parse_directory_history(&key(broker))
     }
 
+    /// Returns whether the directory history describes the registered process of `broker`. That needs
+    /// both the broker and its controller to run release 0.4.0 or later.
+    #[must_use]
+    pub fn has_recorded_run(&self, broker: BrokerId) -> bool {
+        self.broker(broker)
+            .is_some_and(|it| self.directory_history(broker).describes(it))
+    }
+
     fn parse_directory_history(&self, key: &str) -> DirectoryHistory {
         self.internal_value(key)
             .and_then(DirectoryHistory::parse)

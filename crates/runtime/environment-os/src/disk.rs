@@ -238,8 +238,8 @@ impl External for OsFile {
 
 impl File for OsFile {
     fn len(&self) -> io::Result<u64> {
-        // Every append calls this. Unlike `fstat`, it reads no timestamps, which would make the
-        // next write update them. All other operations ignore the file position.
+        // A leader calls this for every append. Unlike `fstat`, it reads no timestamps, which would
+        // make the next write update them. All other operations ignore the file position.
         Ok(rustix::fs::seek(&self.file, rustix::fs::SeekFrom::End(0))?)
     }
 

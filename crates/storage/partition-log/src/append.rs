@@ -293,7 +293,15 @@ impl PartitionLog {
             0 => self.files.create(base, FileKind::Log)?,
             _ => self.files.open(base, FileKind::Log)?,
         };
-        self.check_open_file(&*file, size)?;
+        // Only a leader patches headers.
+        if batches
+            .first()
+            .is_some_and(|it| it.patched_header.is_some())
+        {
+            self.check_open_file(&*file, size)?;
+        } else if let Some(writer) = &mut self.writer {
+            writer.has_unchecked_writes = true;
+        }
         let mut parts: Vec<&[u8]> = Vec::with_capacity(2 * batches.len());
         for prepared in batches {
             let bytes: &[u8] = prepared.batch.bytes();
@@ -316,6 +324,7 @@ impl PartitionLog {
                 // Remove the partial write, so that it cannot be mistaken for a batch.
                 truncate_file(&*file, size)
                     .context(|| format!("truncating {}", self.segment_name(index)))?;
+                self.check_for_hole();
                 self.writer = Some(AppendState::default());
             }
             return Err(error);
@@ -408,6 +417,7 @@ impl PartitionLog {
     /// Seals the active segment: indexes its largest timestamp, writes its indexes and releases
     /// unused preallocated space.
     pub(crate) fn seal(&mut self) -> Result<(), LogError> {
+        self.check_for_hole();
         let Some(segment) = self.segments.last_mut() else {
             return Ok(());
         };

@@ -16,7 +16,7 @@ impl PartitionLog {
             return Ok(());
         }
         self.files.check_no_segments()?;
-        if self.has_lost_files {
+        if self.has_lost_files() {
             // The marker must precede all other files, and the removal of the checkpoint entries.
             self.files.create_directory()?;
             self.write_marker(LOST_FILES_MARKER)?;

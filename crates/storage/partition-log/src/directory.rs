@@ -442,7 +442,7 @@ impl LogDirectory {
             .map_or(self.restart, |_| Restart::Unclean);
         expected.topic_id = expected.topic_id.or(stored_id);
         let environment = Arc::clone(&self.environment);
-        let (log, mut recovery) =
+        let (mut log, mut recovery) =
             PartitionLog::open(environment, partition, expected, config, restart, now)?;
         if log.exists() && stored_id.is_none() {
             // The log was written by a Kafka version without topic IDs.
@@ -454,6 +454,7 @@ impl LogDirectory {
         if recovery.had_other_topic {
             // The checkpoints may describe a deleted topic of the same name.
             recovery.missing_offsets = None;
+            log.record_displacement()?;
         }
         Ok((log, recovery))
     }

@@ -100,7 +100,7 @@ impl PartitionLog {
             .segments
             .get(1)
             .is_some_and(|it| it.base <= self.log_start);
-        let is_restored = self.has_lost_files || has_deleted_segment && restart.is_clean();
+        let is_restored = self.has_lost_files() || has_deleted_segment && restart.is_clean();
         Some(self.segments.first()?.base..self.log_start).filter(|it| is_restored && !it.is_empty())
     }
 }

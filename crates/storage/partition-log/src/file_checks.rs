@@ -89,8 +89,12 @@ impl PartitionLog {
         let expected = segment.size + written;
         let found = self.files.disk().file_len(&path);
         if found.as_ref().is_ok_and(|it| *it == expected) {
-            if written > 0 {
-                writer.next_file_check = now + CHECK_INTERVAL;
+            if written == 0 {
+                self.check_for_hole();
+            } else {
+                (writer.next_file_check, writer.checked_position) =
+                    (now + CHECK_INTERVAL, segment.size);
+                writer.has_unchecked_writes = false;
             }
             return Ok(());
         }

@@ -3,21 +3,11 @@
 //! An operator may have put it in the place of the later log, whose checkpoints remain in the log
 //! directory. Beyond the fork, they would delete its records, or report them as corrupt.
 
-use types::{LeaderEpoch, LogBranches, LogVersion, Offset};
+use types::{LogBranches, LogVersion, Offset};
 
 use crate::error::LogError;
 use crate::log::PartitionLog;
-use crate::names::FileKind;
-use crate::scan::HeaderScan;
-
-/// The batches at the start of a segment whose headers are valid.
-pub(crate) struct ReadableBatches {
-    /// The leader epoch of the last one.
-    pub(crate) epoch: Option<LeaderEpoch>,
-    pub(crate) end: Offset,
-    /// Whether they fill the segment.
-    pub(crate) is_complete: bool,
-}
+use crate::readable_batches::ReadableBatches;
 
 impl PartitionLog {
     /// Returns whether the checkpoints may be those of another branch. Call this when only the
@@ -43,30 +33,5 @@ impl PartitionLog {
         let ReadableBatches { epoch, end, .. } = self.readable_batches(last.unwrap_or(0))?;
         let fork = epoch.max(stored_epoch).map_or(Offset::MAX, fork_of);
         Ok(end > fork)
-    }
-
-    /// Reads the batch headers of a segment up to the first invalid one, without the indexes.
-    pub(crate) fn readable_batches(&self, index: usize) -> Result<ReadableBatches, LogError> {
-        let Some(segment) = self.segments.get(index) else {
-            return Ok(ReadableBatches {
-                epoch: None,
-                end: self.log_end,
-                is_complete: true,
-            });
-        };
-        let mut scan = HeaderScan::new(self.files.open(segment.base, FileKind::Log)?, segment.size);
-        let (mut position, mut epoch, mut end) = (0, None, segment.base);
-        while position < segment.size
-            && let Ok(header) = scan.read_at(position, segment.base, end)?
-        {
-            position += header.size_in_bytes() as u64;
-            (epoch, end) = (Some(header.leader_epoch), header.next_offset());
-        }
-        self.files.release(segment.base, FileKind::Log);
-        Ok(ReadableBatches {
-            epoch,
-            end,
-            is_complete: position == segment.size,
-        })
     }
 }

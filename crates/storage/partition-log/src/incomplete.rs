@@ -10,12 +10,32 @@ use crate::names::{
     START_ADVANCED_MARKER,
 };
 
+/// The content of the `lost-files` marker for [`LostFiles::OtherTopic`].
+const OTHER_TOPIC: &[u8] = b"0\nother-topic\n";
+
+/// The state of a log's `lost-files` marker.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum LostFiles {
+    None,
+    /// Another replica may still have their records.
+    Lost,
+    /// Another topic with the same name has used the directory since.
+    OtherTopic,
+    /// The marker only applies to the next start.
+    Ignored,
+}
+
 impl PartitionLog {
     /// Sets the log's flags from the marker files in `entries`.
     pub(crate) fn load_markers(&mut self, entries: &[Entry]) {
         let exists = |name: &str| entries.iter().any(|entry| entry.name == name);
         self.is_incomplete = exists(INCOMPLETE_MARKER);
-        self.has_lost_files = exists(LOST_FILES_MARKER);
+        let read = |name| self.files.disk().read(&self.files.path(name));
+        self.lost_files = match exists(LOST_FILES_MARKER).then(|| read(LOST_FILES_MARKER)) {
+            None => LostFiles::None,
+            Some(Ok(content)) if content == OTHER_TOPIC => LostFiles::OtherTopic,
+            Some(_) => LostFiles::Lost,
+        };
         self.has_older_segment = exists(OLDER_SEGMENT_MARKER);
         self.was_start_advanced = exists(START_ADVANCED_MARKER);
         self.has_remote_marker = exists(REMOTE_RECORDS_MARKER);
@@ -62,12 +82,29 @@ impl PartitionLog {
     /// Returns whether segment files were lost. Another replica may still have their records.
     #[must_use]
     pub fn has_lost_files(&self) -> bool {
-        self.has_lost_files
+        matches!(self.lost_files, LostFiles::Lost | LostFiles::OtherTopic)
+    }
+
+    /// Returns whether the files were lost because another topic had this one's name.
+    #[must_use]
+    pub fn was_displaced(&self) -> bool {
+        self.lost_files == LostFiles::OtherTopic
+    }
+
+    /// Durably records that an empty log has lost its files to another topic.
+    pub(crate) fn record_displacement(&mut self) -> Result<(), LogError> {
+        if self.has_lost_files() && self.size_bytes() == 0 {
+            self.lost_files = LostFiles::OtherTopic;
+            if self.exists {
+                allow_shortage(self.files.write_atomically(LOST_FILES_MARKER, OTHER_TOPIC))?;
+            }
+        }
+        Ok(())
     }
 
     /// Like [`Self::record_lost_files`], but durable only with the next flush.
     pub fn note_lost_files(&mut self) -> Result<(), LogError> {
-        (self.has_lost_files, self.is_rebuilt) = (true, false);
+        (self.lost_files, self.is_rebuilt) = (LostFiles::Lost, false);
         self.flush_state.directory_changed = true;
         self.create_empty_marker(LOST_FILES_MARKER).map(drop)
     }
@@ -75,7 +112,7 @@ impl PartitionLog {
     /// Durably records that segment files were lost, because the next startup could no longer
     /// detect the loss.
     pub fn record_lost_files(&mut self) -> Result<(), LogError> {
-        (self.has_lost_files, self.is_rebuilt) = (true, false);
+        (self.lost_files, self.is_rebuilt) = (LostFiles::Lost, false);
         let written = match self.exists {
             true => self.write_marker(LOST_FILES_MARKER),
             false => self.ensure_directory(),
@@ -89,7 +126,7 @@ impl PartitionLog {
 
     /// Records that the lost records were restored, or that no other replica can supply them.
     pub fn clear_lost_files(&mut self) -> Result<(), LogError> {
-        if !self.has_lost_files {
+        if !self.has_lost_files() {
             return Ok(());
         }
         self.ignore_lost_files();
@@ -118,13 +155,14 @@ impl PartitionLog {
 
     /// Like [`Self::clear_lost_files`], but only until the next start.
     pub fn ignore_lost_files(&mut self) {
-        (self.has_lost_files, self.has_ignored_marker) = (false, true);
+        self.lost_files = LostFiles::Ignored;
         self.forget_removal();
     }
 
     /// Makes [`Self::ignore_lost_files`] permanent.
     pub fn clear_ignored_lost_files(&mut self) -> Result<(), LogError> {
-        if std::mem::take(&mut self.has_ignored_marker) && !self.has_lost_files {
+        if self.lost_files == LostFiles::Ignored {
+            self.lost_files = LostFiles::None;
             self.files.remove(LOST_FILES_MARKER)?;
         }
         Ok(())

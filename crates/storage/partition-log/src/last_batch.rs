@@ -3,7 +3,7 @@
 //! A cleaning that removes records keeps the size only if it adds those of later segments, so the
 //! versions end with different batches. The segment list therefore names the last batch.
 
-use environment::OpenMode;
+use environment::{File, OpenMode};
 use types::Offset;
 
 use crate::files::LogFiles;
@@ -20,16 +20,22 @@ pub(crate) struct LastBatch {
 }
 
 impl LastBatch {
-    /// Returns whether the file of `segment` has other bytes in the place of this batch (blocking).
-    /// A file that cannot be read is left to the other checks.
+    /// Returns whether `file` has other bytes in the place of this batch (blocking). A file that
+    /// cannot be read is left to the other checks.
+    pub(crate) fn is_gone_from(self, file: &dyn File) -> bool {
+        let mut found = [0; 8];
+        let read = file.read_exact_at(&mut found, self.position);
+        read.is_ok() && found != self.base_offset.0.to_be_bytes()
+    }
+
+    /// Like [`Self::is_gone_from`], for the file of `segment`.
     pub(crate) fn is_gone(self, files: &LogFiles, segment: Offset) -> bool {
-        let (path, mut found) = (files.path(&file_name(segment, FileKind::Log)), [0; 8]);
         // A cached handle may refer to the replaced file.
-        let read = files
+        let path = files.path(&file_name(segment, FileKind::Log));
+        files
             .disk()
             .open(&path, OpenMode::Read)
-            .and_then(|it| it.read_exact_at(&mut found, self.position));
-        read.is_ok() && found != self.base_offset.0.to_be_bytes()
+            .is_ok_and(|it| self.is_gone_from(&*it))
     }
 }
 
@@ -51,31 +57,36 @@ fn parse_line(line: &str) -> Option<(Offset, LastBatch)> {
 }
 
 impl PartitionLog {
+    /// Returns the offset below which all segments are compacted and no longer grow.
+    pub(crate) fn compacted_segments_end(&self) -> Offset {
+        self.cleaned_end().min(self.active_segment_base())
+    }
+
     /// Returns the last batch of a compacted segment, unless the log is known to be corrupt.
     pub(crate) fn last_batch_to_check(&self, segment: &Segment) -> Option<LastBatch> {
         segment.last_batch.filter(|_| {
-            segment.base < self.active_segment_base()
-                && self.corrupt_ranges.is_empty()
-                && segment.base < self.cleaned_end()
+            self.corrupt_ranges.is_empty() && segment.base < self.compacted_segments_end()
         })
     }
 
-    /// Returns whether a segment's file is intact, but ends before its `last` batch (blocking). A
-    /// batch that is gone is forgotten, so that mere corruption is left to the scrub.
-    pub(crate) fn is_older_version(&mut self, index: usize, last: LastBatch) -> bool {
-        let segment = &mut self.segments[index];
-        if !last.is_gone(&self.files, segment.base) {
+    /// Returns whether a segment's file is intact, but ends before its `last` batch (blocking). If
+    /// the file is corrupt instead, the batch is forgotten, which leaves the file to the scrub.
+    pub(crate) fn detect_older_version(&mut self, index: usize, last: LastBatch) -> bool {
+        if !last.is_gone(&self.files, self.segment_base(index)) {
             return false;
         }
+        // The next check tries again.
+        let Ok(found) = self.readable_batches(index) else {
+            return false;
+        };
+        let segment = &mut self.segments[index];
         segment.last_batch = None;
-        self.files.release(segment.base, FileKind::Log);
-        self.readable_batches(index)
-            .is_ok_and(|it| it.is_complete && it.end <= last.base_offset)
+        found.bytes == segment.size && found.end <= last.base_offset
     }
 
     /// Returns the lines of the segment list that name the last batches.
     pub(crate) fn last_batch_lines(&self) -> impl Iterator<Item = String> {
-        let end = self.cleaned_end().min(self.active_segment_base());
+        let end = self.compacted_segments_end();
         self.segments
             .iter()
             .take_while(move |it| it.base < end)
@@ -107,7 +118,7 @@ impl PartitionLog {
                 continue;
             };
             self.segments[index].last_batch = Some(batch);
-            replaced.extend(self.is_older_version(index, batch).then_some(base));
+            replaced.extend(self.detect_older_version(index, batch).then_some(base));
         }
         replaced
     }

@@ -20,6 +20,7 @@ use crate::directory::strays::{Stray, StrayReason, mark_stray};
 use crate::environment::LogState;
 use crate::error::{IoContext, LogError};
 use crate::files::{LogFiles, truncate_file};
+use crate::incomplete::LostFiles;
 use crate::moving::MoveSlot;
 use crate::names::{DirectoryKind, FileKind, file_name};
 use crate::owner_marker::ForeignOwner;
@@ -191,10 +192,7 @@ pub struct PartitionLog {
     /// Base offsets, in ascending order, of the old segments that are kept while the log is copied
     /// again.
     pub(crate) previous_segments: Vec<Offset>,
-    /// Whether segment files were lost. Another replica may still have their records.
-    pub(crate) has_lost_files: bool,
-    /// Whether the `lost-files` marker remains after [`Self::ignore_lost_files`].
-    pub(crate) has_ignored_marker: bool,
+    pub(crate) lost_files: LostFiles,
     pub(crate) has_older_segment: bool,
     /// Whether the log was rebuilt from remote storage since it last lost files.
     pub(crate) is_rebuilt: bool,
@@ -218,6 +216,10 @@ pub(crate) struct AppendState {
     pub(crate) reservation: Option<Reservation>,
     /// When an append next checks that the segment's file is still in place.
     pub(crate) next_file_check: Instant,
+    /// The position of the append that made the last such check.
+    pub(crate) checked_position: u64,
+    /// Whether a later append has not checked the file's length.
+    pub(crate) has_unchecked_writes: bool,
 }
 
 /// Tracks unflushed changes and the flush in flight.
@@ -472,8 +474,7 @@ impl PartitionLog {
             next_delete_horizon: Some(Timestamp(0)),
             is_incomplete: false,
             previous_segments: Vec::new(),
-            has_lost_files: false,
-            has_ignored_marker: false,
+            lost_files: LostFiles::None,
             has_older_segment: false,
             is_rebuilt: false,
             was_start_advanced: false,

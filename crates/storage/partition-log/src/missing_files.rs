@@ -15,7 +15,8 @@ use crate::directory::strays::TailCause;
 use crate::error::{LogError, allow_shortage};
 use crate::log::{PartitionLog, Recovery};
 use crate::names::{FileKind, LEADER_EPOCHS_FILE, PARTITION_METADATA, file_name};
-use crate::scan::{BatchScan, HeaderScan};
+use crate::readable_batches::ReadableBatches;
+use crate::scan::BatchScan;
 use crate::segment::Segment;
 use crate::tail_copy::{Piece, SetAsideOptions};
 
@@ -40,14 +41,13 @@ impl PartitionLog {
         let bytes_before = active_bytes(self);
         for index in 0..self.segments.len() {
             // A repair extends a file before it records the new size.
-            let is_compacted = self.segment_base(index)
-                < self.cleaned_end().min(self.active_segment_base())
+            let is_compacted = self.segment_base(index) < self.compacted_segments_end()
                 && self
                     .next_corrupt_range(self.segment_base(index), 0)
                     .is_none();
             let is_older_version = self
                 .last_batch_to_check(&self.segments[index])
-                .is_some_and(|it| self.is_older_version(index, it));
+                .is_some_and(|it| self.detect_older_version(index, it));
             let segment = &mut self.segments[index];
             let base = segment.base;
             let lacks = |kind| !sizes.contains_key(&file_name(base, kind));
@@ -156,16 +156,11 @@ impl PartitionLog {
         len: u64,
     ) -> Result<Option<Range<Offset>>, LogError> {
         let base = self.segment_base(index);
-        self.files.release(base, FileKind::Log);
-        let mut scan = HeaderScan::new(self.files.open(base, FileKind::Log)?, len);
-        let (mut position, mut end) = (0, base);
-        while position < len
-            && let Ok(header) = scan.read_at(position, base, end)?
-            && header.next_offset() <= self.segment_end(index)
-        {
-            position += header.size_in_bytes() as u64;
-            end = header.next_offset();
-        }
+        let ReadableBatches {
+            bytes: position,
+            end,
+            ..
+        } = self.readable_batches_within(base, len, self.segment_end(index))?;
         let before = self.segments[index].clone();
         let offsets = self.mark_rest_missing(index, position, end);
         let segment = &mut self.segments[index];

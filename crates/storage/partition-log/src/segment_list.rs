@@ -170,7 +170,8 @@ impl PartitionLog {
         Ok(comparison)
     }
 
-    /// Parses a list. An older segment of the same size is listed as empty, so it counts as grown.
+    /// Returns the sizes in a list. An older version of a compacted segment is recognized by being
+    /// larger than its entry, so the entry of one that has the same size is returned as 0.
     fn load_sizes(&mut self, content: &[u8]) -> BTreeMap<Offset, ListedSizes> {
         let mut sizes = parse_sizes(content);
         let listed_size = |base| sizes.get(&base).map(|it| it.log);

@@ -235,6 +235,7 @@ impl PartitionLog {
             end,
             ..
         } = *plan;
+        self.check_for_hole();
         self.ensure_index(index)?;
         match plan.is_rollback {
             true => drop(self.shorten_log_file(index, position)?),

@@ -1,4 +1,4 @@
-//! A rewind outlasts the elections, kills and failed writes that precede its record.
+//! A requested rewind is recorded despite elections, kills and failed writes.
 
 use std::time::Duration;
 
@@ -86,10 +86,7 @@ fn lost_logs_that_are_opened_during_their_election_are_rewound() {
     let fixture = &mut start_with_group(1, setups().next().unwrap());
     lose_deferred_logs(fixture, 8..200);
     // The first logs are intact, and the next are opened while the controller commits the election.
-    fixture.disk(0).set_delay(DiskDelay {
-        flush: Duration::from_millis(1500),
-        ..DiskDelay::default()
-    });
+    fixture.delay_flushes(0, Duration::from_millis(1500));
     fixture.start_node(2);
     fixture.run_for_secs(180);
     for index in 8..200 {

@@ -479,6 +479,27 @@ fn topic_that_was_recreated_after_backup_gets_leader() {
 }
 
 #[test]
+fn recreated_topic_gets_leader_if_its_replicas_restart_before_the_election() {
+    let fixture = &mut start_ledger(1, setups().next().unwrap(), PROMPT_DELETION);
+    let backup = fixture.disk(0).copy();
+    fixture.delete_topic(TOPIC);
+    fixture.create_assigned_topic(TOPIC, &[&[2, 3, 4]], &[]);
+    write(fixture, 1);
+    fixture.run_for_secs(10);
+    restore(fixture, &[backup]);
+    fixture.start_node(0);
+    for member in REPLICAS {
+        fixture.start_node(member);
+        fixture.run_for_secs(20);
+        assert_eq!(leader(fixture), None);
+        fixture.stop_node(member);
+    }
+    recover(fixture);
+    write(fixture, 2);
+    assert_eq!(set_aside(fixture, 1), [1]);
+}
+
+#[test]
 fn restored_setting_causes_no_unclean_election() {
     let fixture = &mut start_ledger(1, setups().next().unwrap(), "");
     let (topic, key) = ((TOPIC_RESOURCE, TOPIC), "unclean.leader.election.enable");

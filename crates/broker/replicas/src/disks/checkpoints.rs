@@ -79,6 +79,9 @@ impl Replicas {
                     .or_default()
                     .push((key, state.log.segment_check(segments)));
             }
+            if state.log.check_for_hole() {
+                cx.effects.corrupt_replicas.push(Arc::clone(&hosted));
+            }
             if let Err(error) = state.log.release_unused_space() {
                 cx.effects.note_disk_failure(&hosted, &error);
             }

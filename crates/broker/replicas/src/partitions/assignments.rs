@@ -30,7 +30,9 @@ impl Replicas {
     pub fn apply(&self, cx: &mut Context<'_>, image: &Image, delta: &Delta) {
         self.apply_configs(cx, image, delta);
         self.substitutes.apply(self.shared.id, image, delta);
-        let abandoned_rewinds = self.substitutes.set_controller(image.is_in_recorded_term());
+        let abandoned_rewinds = self
+            .substitutes
+            .set_rewinds_recorded(image.is_in_recorded_term());
         for (id, removal) in &delta.removed_topics {
             self.host_deferred_replicas(cx, image, &removal.last_state);
             let cause = match removal.cause {

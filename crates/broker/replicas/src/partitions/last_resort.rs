@@ -52,9 +52,9 @@ impl Replicas {
     /// Returns whether a directory assignment can block a replica from leading. If the metadata has
     /// no directories, that needs a controller of this release, which records the broker's run.
     pub(crate) fn can_block_leadership(&self, image: &Image) -> bool {
-        image.broker(self.shared.id).is_some_and(|it| {
-            !it.log_dirs.is_empty() || image.directory_history(it.id).describes(it)
-        })
+        image
+            .broker(self.shared.id)
+            .is_some_and(|it| !it.log_dirs.is_empty() || image.has_recorded_run(it.id))
     }
 }
 

@@ -22,8 +22,7 @@ use crate::{PartitionKey, Replicas};
 pub(crate) enum LogOrigin {
     /// See [`Cause::MissingDirectory`]. The log has not been compared with a leader's yet.
     MissingDirectory,
-    /// The log is empty, and has replaced that of another topic with its name.
-    Recreated,
+
     Other,
 }
 
@@ -215,6 +214,7 @@ impl Origins<'_> {
         // A start may have ended after it had marked the log, and before it had listed it.
         let is_unlisted = recovery.had_lost_files
             && !log.was_removed()
+            && !log.was_displaced()
             && self.substitutes.pending(key).is_none();
         let has_log = log.exists() && !(is_unlisted && log.log_end_offset() == Offset::ZERO);
         let original = self.missing_directory(holder, partition, has_log);
@@ -222,7 +222,7 @@ impl Origins<'_> {
         if log.exists() && self.has_missed_run(holder) {
             self.substitutes.set_returned(key, true);
         }
-        let is_recreated = recovery.had_other_topic && log.size_bytes() == 0;
+
         // The ISR and the ELR refer to the log that this one has replaced.
         let is_exchanged = partition.replicas.len() > 1
             && partition.counts_as_complete(self.local)
@@ -236,7 +236,7 @@ impl Origins<'_> {
             // The replica is new, or can copy its leader's log.
             None
         } else if is_declared_restored(holder) {
-            (!log.exists() && !is_recreated).then_some(Cause::NotRestored)
+            (!log.exists() && !recovery.had_other_topic).then_some(Cause::NotRestored)
         } else if is_exchanged
             || self.is_outdated(holder, key, assigned)
             || partition.replicas == [self.local] && self.was_replaced(holder)
@@ -269,7 +269,7 @@ impl Origins<'_> {
         }
         Ok(match cause {
             Some(Cause::MissingDirectory) => LogOrigin::MissingDirectory,
-            _ if is_recreated => LogOrigin::Recreated,
+
             _ => LogOrigin::Other,
         })
     }
@@ -318,7 +318,7 @@ impl Replicas {
         let history = image.directory_history(local);
         let missing = if !history.missing_directories.is_empty() {
             MissingDirectories::Recorded
-        } else if image.broker(local).is_some_and(|it| history.describes(it)) {
+        } else if image.has_recorded_run(local) {
             MissingDirectories::RuledOut
         } else {
             MissingDirectories::Unknown
@@ -393,7 +393,7 @@ impl PartitionState {
     /// Returns whether a log that is being compared may lack flushed records, for which the
     /// election should wait.
     pub(crate) fn may_lack_flushed_records(&self) -> bool {
-        self.log.was_removed() || self.log.has_lost_files() && self.origin != LogOrigin::Recreated
+        self.log.was_removed() || self.log.has_lost_files() && !self.log.was_displaced()
     }
 }
 

@@ -28,7 +28,7 @@ impl State {
         tracing::info!("became the active controller (controller epoch {epoch})");
         self.record_election(now, epoch);
         self.active_epoch = Some(epoch);
-        // The in-memory store begins an epoch without a record.
+        // A store need not begin an epoch with a record.
         if self.epoch_start.epoch < epoch {
             self.epoch_start = metadata::Position {
                 epoch,

@@ -110,10 +110,7 @@ fn open_source_segment(files: &LogFiles, source: &SourceSegment) -> Result<Batch
         let reason = format!("{} ends after {file_len} bytes", path.display());
         return Err(corruption_error(source.base..source.end, reason));
     }
-    if source
-        .last_batch
-        .is_some_and(|it| it.is_gone(files, source.base))
-    {
+    if source.last_batch.is_some_and(|it| it.is_gone_from(&*file)) {
         return Err(ErrorKind::NotFound.into())
             .context(|| format!("finding the last batch of {}", path.display()));
     }

@@ -80,7 +80,7 @@ impl PartitionLog {
     #[must_use]
     pub fn may_have_remote_gap(&self) -> bool {
         let has_remote_part = self.log_start_offset() < self.local_start_offset();
-        has_remote_part && self.has_lost_files && !self.is_incomplete && !self.is_rebuilt
+        has_remote_part && self.has_lost_files() && !self.is_incomplete && !self.is_rebuilt
     }
 
     /// Restores the leader epochs of remote records after their checkpoint was lost (blocking).

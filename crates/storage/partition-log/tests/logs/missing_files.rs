@@ -385,3 +385,36 @@ fn append_does_not_fill_a_shortened_segment_with_zeros() {
     assert!(fixture.try_append(0, &["c"]).unwrap_err().is_missing_file());
     assert_eq!(fixture.disk.content(&path), content);
 }
+
+#[test]
+fn hole_between_the_appends_of_a_follower_is_found() {
+    fn follow(fixture: &mut Fixture) {
+        let (end, now) = (fixture.log().log_end_offset(), fixture.now);
+        fixture
+            .log()
+            .append_as_follower(&[batch(end.0, &["a"], now.wall.0)], now)
+            .unwrap();
+    }
+    let endings: [fn(&mut Fixture); 4] = [
+        |it| assert!(it.log().check_for_hole()),
+        |it| {
+            it.now.instant = it.now.instant + std::time::Duration::from_secs(1);
+            follow(it);
+        },
+        |it| fill(it, 40),
+        Fixture::restart_clean,
+    ];
+    for (index, end) in endings.into_iter().enumerate() {
+        let mut fixture = Fixture::new(small_config());
+        follow(&mut fixture);
+        fixture
+            .disk
+            .set_content(&segment_path(0, "log"), Vec::new());
+        follow(&mut fixture);
+        end(&mut fixture);
+        assert!(
+            fixture.log().is_suspect() || !fixture.log().corrupt_ranges().is_empty(),
+            "{index}"
+        );
+    }
+}

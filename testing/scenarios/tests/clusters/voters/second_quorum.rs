@@ -162,17 +162,19 @@ impl Quorums {
     }
 
     /// Runs `storage rejoin`, and checks that the controller then makes a majority with one other.
-    fn rejoin(&mut self, member: usize, new_topic: &str) {
+    fn rejoin(&mut self, member: usize, new_topic: &str, is_interrupted: bool) {
         self.fixture.stop_node(member);
         let properties = self.properties(member);
         let (config, environment) = offline_node(&mut self.fixture, member, &properties);
         node::rejoin_quorum(&config, &environment).expect("set aside");
-        // An interruption can leave only the renamed log.
-        self.fixture
-            .disk(member)
-            .remove_dir_all("/data/__cluster_metadata-0".as_ref())
-            .expect("it exists");
-        node::rejoin_quorum(&config, &environment).expect("it can be repeated");
+        if is_interrupted {
+            // An interruption can leave only the renamed log.
+            self.fixture
+                .disk(member)
+                .remove_dir_all("/data/__cluster_metadata-0".as_ref())
+                .expect("it exists");
+            node::rejoin_quorum(&config, &environment).expect("it can be repeated");
+        }
         let files = self.fixture.disk(member).files_below("/data".as_ref());
         assert!(
             files
@@ -235,7 +237,7 @@ fn intact_voters_ignore_sole_voter_until_it_rejoins() {
         quorums.fixture.start_nodes();
         quorums.assert_excluded(2);
         quorums.create_topic("later");
-        quorums.rejoin(2, "rejoined");
+        quorums.rejoin(2, "rejoined", false);
         quorums.wait_for_topic(&[2], "precious");
     }
 }
@@ -271,7 +273,7 @@ fn careless_operator_makes_no_intact_voter_lose_metadata() {
             }
             quorums.wait_for_conflicts(&[broker_id(wrong).0]);
             quorums.fixture.start_node(BROKER);
-            quorums.rejoin(wrong, &format!("rejoined-{round}"));
+            quorums.rejoin(wrong, &format!("rejoined-{round}"), false);
             quorums.fixture.start_nodes();
             for topic in &topics {
                 quorums.wait_for_topic(&[0, 1, 2], topic);
@@ -384,7 +386,7 @@ fn newest_backup_that_starts_late_keeps_its_log_until_it_rejoins() {
         quorums.wait_for_conflicts(&[1]);
         quorums.assert_excluded(0);
         quorums.create_topic("later");
-        quorums.rejoin(0, "rejoined");
+        quorums.rejoin(0, "rejoined", true);
         quorums.wait_for_topic(&[0], "restored");
     }
 }

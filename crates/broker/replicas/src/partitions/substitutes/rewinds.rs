@@ -64,7 +64,10 @@ impl Substitutes {
 
     /// Sets whether the active controller records rewinds, and returns the partitions that must
     /// stop waiting for one.
-    pub(in crate::partitions) fn set_controller(&self, records_rewinds: bool) -> Vec<PartitionKey> {
+    pub(in crate::partitions) fn set_rewinds_recorded(
+        &self,
+        records_rewinds: bool,
+    ) -> Vec<PartitionKey> {
         let mut state = locked(&self.state);
         let were_recorded = std::mem::replace(&mut state.are_rewinds_recorded, records_rewinds);
         match were_recorded && !records_rewinds {
