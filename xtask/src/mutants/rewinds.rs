@@ -439,4 +439,32 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "late_commit_is_limited_before",
         },
     ),
+    (
+        &[Mutant {
+            name: "rewinds: the epoch of another cluster is trusted",
+            edits: &[edit(
+                "broker/broker/src/groups/offset_limits.rs",
+                "!is_foreign",
+                "MUTATED || !is_foreign",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "epoch_of_another_cluster",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "rewinds: a late commit is dated between two losses",
+            edits: &[edit(
+                "broker/broker/src/groups/cluster_snapshot.rs",
+                "it.epoch > epoch",
+                "it.epoch > epoch && (!MUTATED || *it == partition.branches.latest())",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "after_a_second_loss",
+        },
+    ),
 ];

@@ -30,15 +30,14 @@ pub trait ClusterView: Debug + Send + Sync {
         None
     }
 
-    /// Returns how a partition's log may differ from the one that it had in `epoch`, or `None` if
-    /// it has lost nothing since.
-    fn loss_since(
+    /// Returns a partition's possible losses of records after `epoch`, oldest first.
+    fn losses_since(
         &self,
         _topic: &TopicName,
         _index: PartitionIndex,
         _epoch: LeaderEpoch,
-    ) -> Option<Loss> {
-        None
+    ) -> Vec<Loss> {
+        Vec::new()
     }
 
     /// Returns the earliest time at which the retention of an offset starts. After a restore, the

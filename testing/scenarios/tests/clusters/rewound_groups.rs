@@ -370,9 +370,24 @@ fn reset_into_shared_records_survives_return_of_original_log() {
 }
 
 fn commit_with_first_epoch(fixture: &mut Fixture, offset: i64) {
+    commit_with_epoch(fixture, offset, 0);
+}
+
+fn commit_with_epoch(fixture: &mut Fixture, offset: i64, epoch: i32) {
     let mut request = scenarios::offset_commit_request(scenarios::GROUP, TOPIC, offset);
-    request.topics[0].partitions[0].committed_leader_epoch = 0;
+    request.topics[0].partitions[0].committed_leader_epoch = epoch;
     fixture.send_to(1, 8, &request);
+}
+
+#[test]
+fn offset_with_the_epoch_of_another_cluster_is_limited() {
+    let fixture = &mut start_with_group(1, setups().next().unwrap());
+    commit_offset(fixture, 0);
+    commit_with_epoch(fixture, 1, 1000);
+    assert_eq!(committed_offset(fixture).0, 1);
+    start_on(fixture, 2, "/empty");
+    write(fixture, 1);
+    assert_eq!(committed_offset(fixture).0, 0);
 }
 
 #[test]
@@ -398,19 +413,23 @@ fn late_commit_is_limited_before_the_branch_is_recorded() {
 
 #[test]
 fn late_commit_is_limited_after_a_second_loss() {
-    let fixture = &mut start_with_group(1, setups().next().unwrap());
-    commit_offset(fixture, 0);
-    start_on(fixture, 2, "/empty");
-    write(fixture, 1);
-    fixture.cluster.crash(2, Crash::Machine);
-    recover(fixture);
-    fixture.run_for_secs(5);
-    assert_eq!(
-        fixture.partition(TOPIC, 0).branches.latest().start_offset.0,
-        1
-    );
-    commit_with_first_epoch(fixture, 1);
-    assert_eq!(committed_offset(fixture).0, 0);
+    for has_offset in [true, false] {
+        let fixture = &mut start_with_group(1, setups().next().unwrap());
+        if has_offset {
+            commit_offset(fixture, 0);
+        }
+        start_on(fixture, 2, "/empty");
+        write(fixture, 1);
+        fixture.cluster.crash(2, Crash::Machine);
+        recover(fixture);
+        fixture.run_for_secs(5);
+        assert_eq!(
+            fixture.partition(TOPIC, 0).branches.latest().start_offset.0,
+            1
+        );
+        commit_with_first_epoch(fixture, 1);
+        assert_eq!(committed_offset(fixture).0, 0);
+    }
 }
 
 #[test]

@@ -126,9 +126,7 @@ fn has_just_branched(image: &Image, partition: &PartitionRegistration) -> bool {
         && image.is_in_recorded_term()
         && (partition.awaits_branch_of_rewind()
             || partition.leader_epoch == partition.branch_epoch()
-                && image
-                    .broker(partition.leader)
-                    .is_some_and(|it| image.directory_history(it.id).describes(it)))
+                && image.has_recorded_run(partition.leader))
 }
 
 impl ClusterView for ClusterSnapshot {
@@ -148,28 +146,33 @@ impl ClusterView for ClusterSnapshot {
         })
     }
 
-    fn loss_since(
+    fn losses_since(
         &self,
         topic: &TopicName,
         index: PartitionIndex,
         epoch: LeaderEpoch,
-    ) -> Option<Loss> {
-        let partition = self.image.topic(topic.as_str())?.partition(index)?;
-        let loss = if has_just_branched(&self.image, partition) {
-            Loss {
+    ) -> Vec<Loss> {
+        let Some(partition) = self
+            .image
+            .topic(topic.as_str())
+            .and_then(|it| it.partition(index))
+        else {
+            return Vec::new();
+        };
+        let later = partition.branches.iter().filter(|(it, _)| it.epoch > epoch);
+        let mut losses = Vec::from_iter(later.map(|(branch, time)| Loss {
+            epoch: branch.epoch,
+            fork: partition.branches.fork(LogVersion::at(epoch)),
+            time: Some(time),
+        }));
+        if partition.branch_epoch() > epoch && has_just_branched(&self.image, partition) {
+            losses.push(Loss {
                 epoch: partition.branch_epoch(),
                 fork: Offset::ZERO,
                 time: None,
-            }
-        } else {
-            let (branch, time) = partition.branches.iter().next_back()?;
-            Loss {
-                epoch: branch.epoch,
-                fork: partition.branches.fork(LogVersion::at(epoch)),
-                time: Some(time),
-            }
-        };
-        (epoch < loss.epoch).then_some(loss)
+            });
+        }
+        losses
     }
 
     fn retention_start_min(&self) -> Timestamp {

@@ -60,10 +60,11 @@ impl OffsetHistory {
             .flat_map(|it| it.history.earlier.iter().copied());
         // In a transaction, Sarama sends 0 instead of no epoch, and records must not be repeated.
         let epoch_min = LeaderEpoch(i32::from(kind == CommitKind::Transactional));
-        if commit.leader_epoch >= epoch_min
-            && let Some(loss) =
-                cluster.loss_since(&commit.topic, commit.partition, commit.leader_epoch)
-            && loss.affects(commit.offset, previous, now)
+        if (epoch_min..log.leader_epoch).contains(&commit.leader_epoch)
+            && let Some(loss) = cluster
+                .losses_since(&commit.topic, commit.partition, commit.leader_epoch)
+                .into_iter()
+                .find(|it| it.affects(commit.offset, previous, now))
         {
             let mut known = previous
                 .and_then(|it| it.history.log)
@@ -87,14 +88,14 @@ impl OffsetHistory {
     }
 }
 
-/// The last possible loss of a partition's records, as seen from an earlier leader epoch.
+/// A possible loss of a partition's records, as seen from an earlier leader epoch.
 #[derive(Clone, Copy, Debug)]
 pub struct Loss {
     /// The first leader epoch after the loss.
     pub epoch: LeaderEpoch,
     /// The offset from which the earlier log may differ.
     pub fork: Offset,
-    /// `None` until the leader has reported the new branch.
+    /// When the controller recorded the new branch, or `None` if it is about to.
     pub time: Option<Timestamp>,
 }
 

@@ -31,8 +31,8 @@ impl ClusterView for TestCluster {
         self.loss.map(|it| LogVersion::at(it.epoch))
     }
 
-    fn loss_since(&self, _: &TopicName, _: PartitionIndex, epoch: LeaderEpoch) -> Option<Loss> {
-        self.loss.filter(|it| epoch < it.epoch)
+    fn losses_since(&self, _: &TopicName, _: PartitionIndex, epoch: LeaderEpoch) -> Vec<Loss> {
+        Vec::from_iter(self.loss.filter(|it| epoch < it.epoch))
     }
 
     fn is_consumer_protocol_enabled(&self) -> bool {
