@@ -508,4 +508,18 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "hole_between_the_appends",
         },
     ),
+    (
+        &[Mutant {
+            name: "lost state: a scrub hides an older segment",
+            edits: &[edit(
+                "storage/partition-log/src/scrub.rs",
+                "if self.record_if_older",
+                "if !MUTATED && self.record_if_older",
+            )],
+        }],
+        Finder::Test {
+            target: "logs",
+            name: "larger_segment_is_noticed",
+        },
+    ),
 ];

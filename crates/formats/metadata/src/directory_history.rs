@@ -168,8 +168,8 @@ impl Image {
         self.parse_directory_history(&key(broker))
     }
 
-    /// Returns whether the directory history describes the registered process of `broker`. That needs
-    /// both the broker and its controller to run release 0.4.0 or later.
+    /// Returns whether the directory history describes the registered process of `broker`. That
+    /// needs both the broker and its controller to run release 0.4.0 or later.
     #[must_use]
     pub fn has_recorded_run(&self, broker: BrokerId) -> bool {
         self.broker(broker)

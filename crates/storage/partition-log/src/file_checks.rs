@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 use std::io;
-use std::ops::RangeBounds;
+use std::ops::{RangeBounds, RangeInclusive};
 use std::time::Duration;
 
 use environment::File;
@@ -31,18 +31,18 @@ impl LogFiles {
     }
 }
 
-/// The minimum sizes and the last batches that the segment files of a log must have.
+/// The sizes and the last batches that the segment files of a log must have.
 #[derive(Debug)]
 pub struct SegmentCheck {
     files: LogFiles,
-    segments: Vec<(Offset, u64, Option<LastBatch>)>,
+    segments: Vec<(Offset, RangeInclusive<u64>, Option<LastBatch>)>,
 }
 
 impl SegmentCheck {
     /// Returns whether a file is missing, too short or older (blocking). That includes a segment
     /// that the log has deleted since.
     pub fn finds_loss(&self) -> io::Result<bool> {
-        for &(base, size, last_batch) in &self.segments {
+        for &(base, ref sizes, last_batch) in &self.segments {
             if last_batch.is_some_and(|it| it.is_gone(&self.files, base)) {
                 return Ok(true);
             }
@@ -51,7 +51,7 @@ impl SegmentCheck {
                 .disk()
                 .file_len(&self.files.path(&file_name(base, FileKind::Log)))
             {
-                Ok(len) if len >= size => {}
+                Ok(len) if sizes.contains(&len) => {}
                 Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
                 _ => return Ok(true),
             }
@@ -69,7 +69,13 @@ impl PartitionLog {
             files: self.files.clone(),
             segments: self.segments[indexes]
                 .iter()
-                .map(|it| (it.base, it.size, self.last_batch_to_check(it)))
+                .map(|it| {
+                    (
+                        it.base,
+                        it.size..=self.file_len_max(it),
+                        self.last_batch_to_check(it),
+                    )
+                })
                 .collect(),
         }
     }

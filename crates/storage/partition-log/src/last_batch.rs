@@ -1,11 +1,13 @@
-//! Distinguishes two versions of a compacted segment that have the same size.
+//! Recognizes an older version of a compacted segment.
 //!
-//! A cleaning that removes records keeps the size only if it adds those of later segments, so the
-//! versions end with different batches. The segment list therefore names the last batch.
+//! It is usually larger. A cleaning that removes records keeps the size only if it adds those of
+//! later segments, so such versions end with different batches. The segment list therefore names
+//! the last batch.
 
 use environment::{File, OpenMode};
 use types::Offset;
 
+use crate::error::LogError;
 use crate::files::LogFiles;
 use crate::log::PartitionLog;
 use crate::names::{FileKind, file_name};
@@ -58,7 +60,7 @@ fn parse_line(line: &str) -> Option<(Offset, LastBatch)> {
 
 impl PartitionLog {
     /// Returns the offset below which all segments are compacted and no longer grow.
-    pub(crate) fn compacted_segments_end(&self) -> Offset {
+    fn compacted_segments_end(&self) -> Offset {
         self.cleaned_end().min(self.active_segment_base())
     }
 
@@ -69,9 +71,34 @@ impl PartitionLog {
         })
     }
 
+    /// Returns the size above which a segment's file is an older version.
+    pub(crate) fn file_len_max(&self, segment: &Segment) -> u64 {
+        // A repair extends a file before it records the new size.
+        match segment.base < self.compacted_segments_end()
+            && self.next_corrupt_range(segment.base, 0).is_none()
+        {
+            true => segment.size,
+            false => u64::MAX,
+        }
+    }
+
+    /// Returns whether a segment's file of `len` bytes is an older version, and records that
+    /// (blocking).
+    pub(crate) fn record_if_older(&mut self, index: usize, len: u64) -> Result<bool, LogError> {
+        let segment = &self.segments[index];
+        let is_older = len > self.file_len_max(segment)
+            || self
+                .last_batch_to_check(segment)
+                .is_some_and(|it| self.detect_older_version(index, it));
+        if is_older {
+            self.record_older_segment()?;
+        }
+        Ok(is_older)
+    }
+
     /// Returns whether a segment's file is intact, but ends before its `last` batch (blocking). If
     /// the file is corrupt instead, the batch is forgotten, which leaves the file to the scrub.
-    pub(crate) fn detect_older_version(&mut self, index: usize, last: LastBatch) -> bool {
+    fn detect_older_version(&mut self, index: usize, last: LastBatch) -> bool {
         if !last.is_gone(&self.files, self.segment_base(index)) {
             return false;
         }

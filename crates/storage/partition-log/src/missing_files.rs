@@ -40,27 +40,17 @@ impl PartitionLog {
         let active_bytes = |log: &Self| log.segments.last().map(|it| it.size);
         let bytes_before = active_bytes(self);
         for index in 0..self.segments.len() {
-            // A repair extends a file before it records the new size.
-            let is_compacted = self.segment_base(index) < self.compacted_segments_end()
-                && self
-                    .next_corrupt_range(self.segment_base(index), 0)
-                    .is_none();
-            let is_older_version = self
-                .last_batch_to_check(&self.segments[index])
-                .is_some_and(|it| self.detect_older_version(index, it));
-            let segment = &mut self.segments[index];
-            let base = segment.base;
+            let base = self.segment_base(index);
             let lacks = |kind| !sizes.contains_key(&file_name(base, kind));
             let size = |kind| sizes.get(&file_name(base, kind)).copied().unwrap_or(0);
+
             if lacks(FileKind::Log) {
                 lost.extend(self.replace_missing_segment(index)?);
                 continue;
             }
-            let is_older = is_compacted && size(FileKind::Log) > segment.size || is_older_version;
+            let is_older = self.record_if_older(index, size(FileKind::Log))?;
+            let segment = &mut self.segments[index];
             if is_older || size(FileKind::Log) < segment.size {
-                if is_older {
-                    self.record_older_segment()?;
-                }
                 self.mark_dirty_from(base)?;
                 lost.extend(self.keep_start_of_segment(index, size(FileKind::Log))?);
                 continue;

@@ -410,7 +410,12 @@ impl PartitionLog {
             return Ok(None);
         }
         let file = self.files.open(base, FileKind::Log)?;
-        let file_len = file.len().context(|| "reading a segment".into())?.min(size);
+        let file_len = file.len().context(|| "reading a segment".into())?;
+        // A corrupt range would hide an older version from the file checks.
+        if self.record_if_older(index, file_len)? {
+            self.mark_dirty_from(base)?;
+        }
+        let file_len = file_len.min(size);
         let mut scan = BatchScan::new(file, at.position, file_len);
         // After a compaction gap, either of two overlapping batches may have the wrong offset.
         let mut second = scan.fork();

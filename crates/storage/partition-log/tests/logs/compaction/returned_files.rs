@@ -428,3 +428,19 @@ fn corrupt_last_batch_does_not_make_a_segment_older() {
     fixture.open_corrupt();
     assert!(!fixture.log().has_older_segment());
 }
+
+#[test]
+fn larger_segment_is_noticed_by_the_file_check_and_the_scrub() {
+    let (mut fixture, _) = log_with_versions_of_the_same_size();
+    let larger = crate::support::batch(1, &["a much longer value than the current one"], 0);
+    fixture
+        .disk
+        .disk
+        .set_content(&segment_path(0, "log"), larger.bytes().to_vec());
+    let log = fixture.log();
+    assert!(log.segment_check(..).finds_loss().unwrap());
+    let scrub = log.begin_scrub(None, u64::MAX).unwrap().unwrap();
+    scrub.run().unwrap();
+    log.finish_scrub(&scrub).unwrap();
+    assert!(log.has_older_segment());
+}
