@@ -29,6 +29,8 @@ pub struct Quorum {
     pub conflicting: Vec<i32>,
     /// Voters to which the leader cannot connect. Only Highwater reports them.
     pub unreachable: Vec<i32>,
+    /// Node IDs that two running controllers use. Only Highwater reports them.
+    pub duplicates: Vec<i32>,
     /// Controller addresses by node ID.
     pub addresses: BTreeMap<i32, String>,
     /// The name of the active controller's first listener, if reported.
@@ -98,6 +100,7 @@ fn read_quorum(response: &DescribeQuorumResponse) -> Result<Quorum, ClientError>
         observers: partition.observers.iter().map(replica).collect(),
         conflicting: response.conflicting_controllers.clone(),
         unreachable: response.unreachable_voters.clone(),
+        duplicates: response.duplicate_controllers.clone(),
         addresses: addresses.collect(),
     })
 }

@@ -97,7 +97,8 @@ const HISTORY_APIS: [(&str, i16); 4] = [
     ("vote", 0),
 ];
 
-/// Adds the fields that let controllers detect and report a second quorum or a wrong address.
+/// Adds the fields that let controllers detect and report a second quorum, a wrong address or a
+/// duplicate ID.
 fn add_quorum_fields(schemas: &mut Files) -> Result<(), String> {
     let mut insert = |api: &str, field: &str, next: &str| {
         let path = format!("crates/formats/protocol/schemas/messages/{api}.schema");
@@ -114,6 +115,7 @@ fn add_quorum_fields(schemas: &mut Files) -> Result<(), String> {
     }
     let fields = "  ConflictingControllers []int32 0+ tag=18600@0+
   UnreachableVoters []int32 0+ tag=18601@0+
+  DuplicateControllers []int32 0+ tag=18602@0+
 ";
     insert("describe_quorum", fields, "\n  struct ")
 }

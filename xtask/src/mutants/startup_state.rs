@@ -411,4 +411,18 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "no_gap_at_end",
         },
     ),
+    (
+        &[Mutant {
+            name: "lost state: a replaced controller does not register again",
+            edits: &[edit(
+                "controller/controller/src/state/registration.rs",
+                "old.incarnation_id == self",
+                "!MUTATED && old.incarnation_id == self",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "running_copy_of_a_voter",
+        },
+    ),
 ];

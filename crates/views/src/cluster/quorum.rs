@@ -137,6 +137,16 @@ pub(super) fn conflict_finding(quorum: &Quorum) -> Option<String> {
     })
 }
 
+/// Describes the node IDs that two controllers use.
+pub(super) fn duplicate_findings(quorum: &Quorum) -> impl Iterator<Item = String> {
+    quorum.duplicates.iter().map(|id| {
+        format!(
+            "duplicate controller: two running processes have node.id={id}, which can lose \
+             metadata; stop the copy"
+        )
+    })
+}
+
 impl VoterState {
     pub(super) fn of(voter: &QuorumReplica, quorum: &Quorum) -> Self {
         let now = leader_time(quorum);

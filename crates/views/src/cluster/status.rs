@@ -13,7 +13,8 @@ use client::{
 use super::certificate_expiry;
 use super::partition_counts::PartitionCounts;
 use super::quorum::{
-    QuorumStatus, VoterState, conflict_finding, is_controller_unreachable, voters_in,
+    QuorumStatus, VoterState, conflict_finding, duplicate_findings, is_controller_unreachable,
+    voters_in,
 };
 use crate::{Failure, humanize};
 
@@ -257,6 +258,7 @@ impl ClusterStatus {
             QuorumStatus::NotSupported(_) => {}
             QuorumStatus::Active(quorum) => {
                 findings.problems.extend(conflict_finding(quorum));
+                findings.problems.extend(duplicate_findings(quorum));
                 for (state, label) in [
                     (VoterState::Silent, "silent"),
                     (VoterState::Lagging, "lagging"),

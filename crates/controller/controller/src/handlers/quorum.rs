@@ -147,6 +147,7 @@ pub(super) fn describe_quorum(state: &mut State, incoming: IncomingRequest<'_>) 
     to.reply(&DescribeQuorumResponse {
         conflicting_controllers: ids(store.map(|it| it.conflicting_controllers())),
         unreachable_voters: ids(store.map(|it| it.unreachable_voters())),
+        duplicate_controllers: state.duplicates.ids(now.instant).map(|it| it.0).collect(),
         topics: vec![TopicData {
             topic_name: CLUSTER_METADATA.into(),
             partitions: vec![partition],

@@ -4,6 +4,7 @@
 //! timers and decides queued jobs until no work is left.
 
 mod broker_fetches;
+mod duplicates;
 mod events;
 mod isolation;
 mod leading;
@@ -41,6 +42,7 @@ use crate::publisher::Publisher;
 use crate::refusal_probes::RefusalProbes;
 use crate::sessions::BrokerSessions;
 use crate::settings::{ControllerError, ControllerSettings, ControllerStore};
+use crate::state::duplicates::Duplicates;
 use crate::state::events::Succession;
 use crate::state::isolation::IsolationState;
 use crate::state::leading::ELECTION_WAIT_MAX;
@@ -86,6 +88,7 @@ pub(crate) struct State {
     /// Recently logged denials of cluster operations, by principal and host.
     pub(crate) denials: RejectionLog<(Arc<Principal>, Arc<str>), ()>,
     registration: Registration,
+    pub(crate) duplicates: Duplicates,
     pub(crate) pending_voter_request: Option<PendingVoterRequest>,
     pub(crate) publisher: Publisher,
     counters: ElectionCounters,
@@ -187,6 +190,7 @@ impl State {
             registration_rejections: RejectionLog::default(),
             denials: RejectionLog::default(),
             registration: Registration::default(),
+            duplicates: Duplicates::default(),
             pending_voter_request: None,
             publisher: Publisher::default(),
             counters: ElectionCounters::default(),

@@ -4,6 +4,7 @@
 use std::time::Duration;
 
 use environment::{Call, CallError, CallId, Lane, Output, Response};
+use metadata::Image;
 use metadata_store::Effects;
 use protocol::ErrorCode;
 use protocol::messages::controller_registration::ControllerRegistrationRequest;
@@ -38,9 +39,9 @@ impl Default for Registration {
 }
 
 impl Registration {
-    /// Schedules a registration, because a new active controller may not know this node.
-    pub(crate) fn schedule(&mut self, now: Instant) {
-        self.next_at = now;
+    /// Schedules a registration, because the active controller may not know this process.
+    pub(crate) fn schedule(&mut self, at: Instant) {
+        self.next_at = at;
         self.in_flight = None;
     }
 
@@ -54,6 +55,26 @@ impl Registration {
 }
 
 impl State {
+    /// Handles the registrations that another process has replaced since `before`.
+    pub(super) fn check_registrations_after(&mut self, now: Now, before: &Image) {
+        for (&id, old) in before.controllers() {
+            let Some(new) = self
+                .image
+                .controllers()
+                .get(&id)
+                .filter(|it| it.incarnation_id != old.incarnation_id)
+            else {
+                continue;
+            };
+            if self.is_active() {
+                self.duplicates
+                    .record(id, old.incarnation_id, new.incarnation_id, now.instant);
+            } else if old.incarnation_id == self.settings.incarnation_id {
+                self.registration.schedule(now.instant + RETRY_BACKOFF);
+            }
+        }
+    }
+
     pub(super) fn register_with_active(&mut self, now: Now, effects: &mut Effects) {
         if self.registration.next_deadline() > now.instant {
             return;

@@ -122,6 +122,7 @@ impl State {
         self.counters
             .count_elections(&before, &self.image, &batch.records);
         self.check_recoveries_after(now, &batch.records);
+        self.check_registrations_after(now, &before);
         if self.is_active() {
             self.balancer
                 .observe(&before, &self.image, &batch.records, now.instant);

@@ -112,6 +112,7 @@ mod tests {
         Quorum {
             listener_name: None,
             conflicting: Vec::new(),
+            duplicates: Vec::new(),
             unreachable: Vec::new(),
             leader: 2,
             epoch: 5,

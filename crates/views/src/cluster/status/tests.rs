@@ -22,6 +22,7 @@ fn quorum(fetch_ages: &[i64]) -> Quorum {
     Quorum {
         listener_name: None,
         conflicting: Vec::new(),
+        duplicates: Vec::new(),
         unreachable: Vec::new(),
         leader: 1,
         epoch: 5,
@@ -199,10 +200,14 @@ fn unreachable_voter_does_not_count() {
 }
 
 #[test]
-fn second_quorum_is_unhealthy() {
+fn second_quorum_and_duplicate_controller_are_unhealthy() {
     let mut quorum = quorum(&[0]);
     quorum.conflicting = vec![2, 3];
-    let expected = ["second quorum: the metadata of controllers 2 and 3 conflicts"];
+    quorum.duplicates = vec![4];
+    let expected = [
+        "second quorum: the metadata of controllers 2 and 3 conflicts",
+        "duplicate controller: two running processes have node.id=4",
+    ];
     assert_findings(
         &status([Ok(report(Ok(quorum)))]),
         Verdict::Unhealthy,

@@ -143,3 +143,30 @@ fn voter_that_accepts_no_connections_is_reported() {
         assert!(unreachable(&mut fixture).is_empty());
     }
 }
+
+#[test]
+fn running_copy_of_a_voter_is_reported() {
+    for start in [start_static, start_dynamic] {
+        let mut fixture = start(1, 4, 3, "");
+        let leader = wait_for_leader(&mut fixture);
+        let voter = (leader + 1) % 3;
+        let duplicates = |fixture: &mut Fixture| {
+            fixture.run_for_secs(10);
+            fixture
+                .send_to((leader, 9093), 2, &describe_request())
+                .duplicate_controllers
+        };
+        assert!(duplicates(&mut fixture).is_empty());
+        fixture.stop_node(3);
+        fixture.disk(3).restore(&fixture.disk(voter).copy());
+        let properties = joining_properties(voter, 3)
+            .replace("inter.broker.listener.name=PLAINTEXT", "")
+            + "process.roles=controller\nlisteners=CONTROLLER://n4:9093\n"
+            + "controller.quorum.voters=1@n1:9093,2@n2:9093,3@n3:9093\n";
+        fixture.cluster.replace_properties(3, &properties);
+        fixture.start_node(3);
+        assert_eq!(duplicates(&mut fixture), [broker_id(voter).0]);
+        fixture.stop_node(3);
+        assert!(duplicates(&mut fixture).is_empty());
+    }
+}

@@ -97,6 +97,8 @@ pub mod response {
         pub conflicting_controllers: Vec<i32>,
         /// `UnreachableVoters`, array of int32, versions 0+, tag 18601.
         pub unreachable_voters: Vec<i32>,
+        /// `DuplicateControllers`, array of int32, versions 0+, tag 18602.
+        pub duplicate_controllers: Vec<i32>,
     }
 
     impl Default for DescribeQuorumResponse {
@@ -108,6 +110,7 @@ pub mod response {
                 nodes: Default::default(),
                 conflicting_controllers: Default::default(),
                 unreachable_voters: Default::default(),
+                duplicate_controllers: Default::default(),
             }
         }
     }
@@ -134,6 +137,10 @@ pub mod response {
                     18601 => {
                         value.unreachable_voters =
                             reader.values("DescribeQuorumResponse.UnreachableVoters", true)?
+                    }
+                    18602 => {
+                        value.duplicate_controllers =
+                            reader.values("DescribeQuorumResponse.DuplicateControllers", true)?
                     }
                     _ => tags.skip(reader)?,
                 }
@@ -172,6 +179,15 @@ pub mod response {
                     "DescribeQuorumResponse.UnreachableVoters",
                     true,
                     &self.unreachable_voters,
+                )?;
+                writer.end_tag(start);
+            }
+            if !self.duplicate_controllers.is_empty() {
+                let start = writer.begin_tag(&count, 18602);
+                writer.values(
+                    "DescribeQuorumResponse.DuplicateControllers",
+                    true,
+                    &self.duplicate_controllers,
                 )?;
                 writer.end_tag(start);
             }
