@@ -443,9 +443,9 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         &[Mutant {
             name: "rewinds: the epoch of another cluster is trusted",
             edits: &[edit(
-                "broker/broker/src/groups/offset_limits.rs",
-                "!is_foreign",
-                "MUTATED || !is_foreign",
+                "broker/group-core/src/offsets/history.rs",
+                "!= UNLIMITED_EPOCH",
+                "!= UNLIMITED_EPOCH && !MUTATED",
             )],
         }],
         Finder::Test {

@@ -168,12 +168,10 @@ impl OffsetLimits {
         now: Instant,
     ) -> Option<Limit> {
         let partition = topic.partition(index)?;
-        // An offset that was copied from another cluster can have an epoch that never existed here.
-        let is_foreign = partition.has_leader() && committed.leader_epoch > partition.leader_epoch;
+
         let log = committed
             .history
             .log
-            .filter(|_| !is_foreign)
             .or_else(|| estimate_log_version(image, partition, committed.commit_timestamp))?;
         if !partition.has_leader() {
             return Some(Limit::without_leader(committed, log, partition));

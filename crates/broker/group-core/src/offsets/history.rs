@@ -16,6 +16,8 @@ const BRANCHES_PER_COMMIT_MAX: usize = 4096;
 /// How long after a loss a consumer may still be processing lost records: twice the default of
 /// `max.poll.interval.ms`. Some clients never update the leader epoch that they commit.
 const LATE_COMMITS_MS: i64 = 600_000;
+/// An epoch that no loss can follow, for offsets that are not positions in the log.
+const UNLIMITED_EPOCH: LeaderEpoch = LeaderEpoch(i32::MAX);
 
 /// What a leader's log has of a leader epoch.
 #[derive(Clone, Copy, Debug)]
@@ -36,7 +38,7 @@ pub struct OffsetHistory {
 
 impl OffsetHistory {
     /// Creates the history of the offset that follows `previous`.
-    /// Returns `None` if the partition is unknown or the commit is too large.
+    /// Returns `None` if the partition or the epoch is unknown, or the commit is too large.
     pub(super) fn new(
         cluster: &dyn ClusterView,
         previous: Option<&CommittedOffset>,
@@ -48,6 +50,10 @@ impl OffsetHistory {
         }: CommitContext,
     ) -> Option<Self> {
         let mut log = cluster.log_version(&commit.topic, commit.partition)?;
+        // The coordinator's metadata is behind, or the offset was copied from another cluster.
+        if commit.leader_epoch > log.leader_epoch && commit.leader_epoch != UNLIMITED_EPOCH {
+            return None;
+        }
         let earlier_max = BRANCHES_MAX
             .min(BRANCHES_PER_COMMIT_MAX / offset_count)
             .checked_sub(1)?;
@@ -74,7 +80,6 @@ impl OffsetHistory {
                 .find(|it| it.leader_epoch < loss.epoch)
                 .unwrap_or(LogVersion::before(loss.epoch));
         }
-        // The client may know a leader before the coordinator does.
         log.leader_epoch = log.leader_epoch.max(commit.leader_epoch);
         let replaced = previous.filter(|_| previous_log.branch.epoch != log.branch.epoch);
         let earlier = replaced
