@@ -494,4 +494,32 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "recreated_topic_gets_leader_if",
         },
     ),
+    (
+        &[Mutant {
+            name: "lost state: any other topic's directory excuses a lost log",
+            edits: &[edit(
+                "storage/partition-log/src/directory.rs",
+                "last_id == expected.topic_id",
+                "!MUTATED && last_id == expected.topic_id",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "directory_of_an_earlier_topic",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "lost state: an incomplete backup is not reported",
+            edits: &[edit(
+                "broker/replicas/src/partitions/origin.rs",
+                "(lacks_all ||",
+                "(lacks_all && !MUTATED ||",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "incomplete_backup_lacks",
+        },
+    ),
 ];

@@ -522,4 +522,32 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "larger_segment_is_noticed",
         },
     ),
+    (
+        &[Mutant {
+            name: "lost state: a clean shutdown forgets a hole",
+            edits: &[edit(
+                "storage/partition-log/src/holes.rs",
+                "self.holes.push(start);",
+                "if !MUTATED { self.holes.push(start); }",
+            )],
+        }],
+        Finder::Test {
+            target: "logs",
+            name: "hole_between_the_appends",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "lost state: a roll overwrites a segment that was put back",
+            edits: &[edit(
+                "storage/partition-log/src/append.rs",
+                "return Err(self.files.unknown_segments_error());",
+                "if !MUTATED { return Err(self.files.unknown_segments_error()); }",
+            )],
+        }],
+        Finder::Test {
+            target: "logs",
+            name: "roll_keeps_a_segment",
+        },
+    ),
 ];

@@ -395,9 +395,10 @@ impl PartitionLog {
             self.remove_segment(empty)?;
         }
         let file = self.files.create(base, FileKind::Log)?;
-        // A rolled-back append may have left a file with this name.
+
         if file.len().context(|| "reading a segment".into())? > 0 {
-            file.set_len(0).context(|| "truncating a segment".into())?;
+            self.files.release(base, FileKind::Log);
+            return Err(self.files.unknown_segments_error());
         }
         if self.segments.is_empty() {
             // Most of a broker's logs may never have a second segment.

@@ -22,6 +22,7 @@ mod renaming;
 mod restart;
 pub(crate) mod strays;
 mod substitutes;
+mod topic_ids;
 mod unused_logs;
 
 use std::fmt;
@@ -169,6 +170,7 @@ impl LogDirectory {
         let cleaner_offsets = CheckpointFile::new(CLEANER_OFFSETS, cleaner_offsets);
         let mut environment =
             DirectoryState::new(files, path, identity, checkpoints, cleaner_offsets);
+        environment.load_topic_ids()?;
         environment.strays = StrayDirectories::load(&*disk, &environment.path, &listed)?;
         environment.departures = departures::Departures::load(&entries);
         environment.new_logs = new_logs;
@@ -413,11 +415,14 @@ impl LogDirectory {
         now: Now,
     ) -> Result<(PartitionLog, Recovery), LogError> {
         let mut expected = expected.into();
+        let last_id = self.environment.last_topic_id(partition);
         expected.end_min = expected
             .end_min
             .max(self.take_expected_end(partition, expected.topic_id));
         let found_id = self.topic_id_of(partition)?;
 
+        // Another topic's directory does not excuse the loss of this topic's records.
+        let had_records = last_id == expected.topic_id && expected.end_min > Offset::ZERO;
         let mut had_other_topic = false;
         let (mut stored_id, mut reinstated) = (found_id, None);
         if let Some(topic_id) = expected.topic_id.filter(|id| found_id != Some(*id)) {
@@ -428,7 +433,7 @@ impl LogDirectory {
                     None => (found, StrayReason::Unassigned),
                 };
                 self.mark_stray(partition, owner, reason, now.wall)?;
-                had_other_topic = owner != topic_id;
+                had_other_topic = owner != topic_id && !had_records;
             }
             reinstated = self.reinstate_stray(partition, topic_id, expected, found_id)?;
             stored_id = reinstated.as_ref().and_then(|it| it.topic_id);
@@ -449,8 +454,8 @@ impl LogDirectory {
             log.write_topic_id()?;
         }
         recovery.reinstated = reinstated;
-        recovery.had_other_topic =
-            had_other_topic || matches!(recovery.foreign_owner, Some(ForeignOwner::Topic(_)));
+        recovery.had_other_topic = had_other_topic
+            || !had_records && matches!(recovery.foreign_owner, Some(ForeignOwner::Topic(_)));
         if recovery.had_other_topic {
             // The checkpoints may describe a deleted topic of the same name.
             recovery.missing_offsets = None;

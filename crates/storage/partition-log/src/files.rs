@@ -150,15 +150,18 @@ impl LogFiles {
     /// Fails if the directory of a new log already has segments, which the log would overwrite.
     pub(crate) fn check_no_segments(&self) -> Result<(), LogError> {
         let is_segment = |name: &String| matches!(parse_file_name(name), Some((_, FileKind::Log)));
-        let directory = self.directory();
-        if self.disk().exists(&directory) && self.list_file_names()?.iter().any(is_segment) {
-            return Err(LogError::Inconsistent(format!(
-                "{} should be empty, but segments were put there while the broker was running: \
-                 restart the broker to use them",
-                directory.display()
-            )));
+        if self.disk().exists(&self.directory()) && self.list_file_names()?.iter().any(is_segment) {
+            return Err(self.unknown_segments_error());
         }
         Ok(())
+    }
+
+    pub(crate) fn unknown_segments_error(&self) -> LogError {
+        LogError::Inconsistent(format!(
+            "{} has segments that were put there while the broker was running: restart the broker \
+             to use them",
+            self.directory().display()
+        ))
     }
 
     /// Removes all files of a segment that was marked as deleted.

@@ -6,7 +6,7 @@
 //! found like any other corruption.
 
 use records::BATCH_PREFIX;
-use types::Instant;
+use types::{Instant, Offset};
 
 use crate::error::LogError;
 use crate::log::PartitionLog;
@@ -19,23 +19,36 @@ impl PartitionLog {
             return false;
         };
         (writer.has_unchecked_writes, writer.next_file_check) = (false, Instant::default());
-        // The prefix includes the batch's length, which is never zero.
-        let (mut prefix, position) = ([0; BATCH_PREFIX], writer.checked_position);
-        let file = self.files.open(self.active_segment_base(), FileKind::Log);
-        let has_hole = file.is_ok_and(|it| it.read_exact_at(&mut prefix, position).is_ok())
-            && prefix == [0; BATCH_PREFIX];
+        let position = writer.checked_position;
+        let start = (self.active_segment_base(), position);
+        let has_hole = self.is_hole(start);
         if has_hole {
+            self.holes.push(start);
             self.flush_state.suspect_end = Some(self.log_end);
         }
         has_hole
     }
 
-    /// Records a hole as a corrupt range (blocking), so that it is still known after a restart.
-    pub(crate) fn isolate_hole(&mut self) -> Result<(), LogError> {
-        if self.check_for_hole() {
-            self.flush_blocking()?;
-            self.scrub_segment(self.active_segment_base())?;
+    /// Records the remaining holes as corrupt ranges (blocking), because a restart forgets that a
+    /// scrub is due.
+    pub(crate) fn isolate_holes(&mut self) -> Result<(), LogError> {
+        self.check_for_hole();
+        for (base, position) in std::mem::take(&mut self.holes) {
+            if self.is_hole((base, position)) {
+                // The scrub skips unflushed records.
+                self.flush_blocking()?;
+                self.recovery_point = self.log_end;
+                self.scrub_segment(base)?;
+            }
         }
         Ok(())
+    }
+
+    /// Returns whether a segment has zeros instead of a batch, whose length is never zero.
+    fn is_hole(&self, (base, position): (Offset, u64)) -> bool {
+        let mut prefix = [0; BATCH_PREFIX];
+        let file = self.files.open(base, FileKind::Log);
+        file.is_ok_and(|it| it.read_exact_at(&mut prefix, position).is_ok())
+            && prefix == [0; BATCH_PREFIX]
     }
 }

@@ -193,6 +193,8 @@ pub struct PartitionLog {
     /// again.
     pub(crate) previous_segments: Vec<Offset>,
     pub(crate) lost_files: LostFiles,
+    /// The segments and positions at which [`Self::check_for_hole`] has found zeros.
+    pub(crate) holes: Vec<(Offset, u64)>,
     pub(crate) has_older_segment: bool,
     /// Whether the log was rebuilt from remote storage since it last lost files.
     pub(crate) is_rebuilt: bool,
@@ -373,6 +375,7 @@ impl PartitionLog {
             let log_start = Some(self.durable_start()).filter(|start| *start > Offset::ZERO);
             self.files.environment.publish_log_state(
                 &self.files.partition,
+                self.topic_id,
                 self.recovery_point,
                 log_start,
                 state,
@@ -475,6 +478,7 @@ impl PartitionLog {
             is_incomplete: false,
             previous_segments: Vec::new(),
             lost_files: LostFiles::None,
+            holes: Vec::new(),
             has_older_segment: false,
             is_rebuilt: false,
             was_start_advanced: false,

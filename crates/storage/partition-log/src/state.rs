@@ -138,6 +138,7 @@ impl PartitionLog {
     /// Records that `epoch` starts at the log end offset. A new leader calls this before serving
     /// requests. Fails if `epoch` is below the latest epoch.
     pub fn assign_epoch(&mut self, epoch: LeaderEpoch) -> Result<(), LogError> {
+        self.check_for_hole();
         let end = self.log_end;
         let epochs = self.epochs_mut()?;
         let latest = epochs

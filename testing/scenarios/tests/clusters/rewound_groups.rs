@@ -383,10 +383,14 @@ fn commit_with_epoch(fixture: &mut Fixture, offset: i64, epoch: i32) {
 fn offset_with_the_epoch_of_another_cluster_is_limited() {
     let fixture = &mut start_with_group(1, setups().next().unwrap());
     commit_offset(fixture, 0);
-    commit_with_epoch(fixture, 1, 1000);
+    let epoch = fixture.partition(TOPIC, 0).leader_epoch.0 + 4;
+    commit_with_epoch(fixture, 1, epoch);
     assert_eq!(committed_offset(fixture).0, 1);
     start_on(fixture, 2, "/empty");
     write(fixture, 1);
+    fixture.stop_node(2);
+    recover(fixture);
+    assert!(fixture.partition(TOPIC, 0).leader_epoch.0 >= epoch);
     assert_eq!(committed_offset(fixture).0, 0);
 }
 
@@ -493,4 +497,46 @@ fn kill_after_a_log_is_marked_as_lost_does_not_prevent_its_rewind() {
     write(fixture, 2);
     assert_eq!(committed_offset(fixture).0, 0);
     assert!(fixture.strays_report(2, TOPIC).contains("set_aside_files"));
+}
+
+#[test]
+fn directory_of_an_earlier_topic_counts_as_a_lost_log() {
+    for (seconds, is_killed) in [(0, false), (0, true), (20, true)] {
+        let fixture = &mut start_with_group(1, setups().next().unwrap());
+        fixture.stop_node(2);
+        fixture.disk(2).create_dir_all("/old".as_ref()).unwrap();
+        move_log(fixture, 2, "/data", "/old");
+        recover(fixture);
+        fixture.delete_topic(TOPIC);
+        fixture.create_assigned_topic(TOPIC, &[&[3]], &[]);
+        write(fixture, 1);
+        commit_offset(fixture, 1);
+        fixture.run_for_secs(seconds);
+        match is_killed {
+            true => fixture.cluster.crash(2, Crash::Process),
+            false => fixture.stop_node(2),
+        }
+        fixture
+            .disk(2)
+            .remove_dir_all(format!("/data/{TOPIC}-0").as_ref())
+            .unwrap();
+        move_log(fixture, 2, "/old", "/data");
+        recover(fixture);
+        write(fixture, 2);
+        assert_eq!(committed_offset(fixture).0, 0, "{seconds} {is_killed}");
+    }
+}
+
+#[test]
+fn log_that_an_incomplete_backup_lacks_is_reported() {
+    let fixture = &mut start_with_group(1, setups().next().unwrap());
+    fixture.stop_node(2);
+    fixture
+        .disk(2)
+        .remove_dir_all(format!("/data/{TOPIC}-0").as_ref())
+        .unwrap();
+    fixture.declare_restore(2);
+    recover(fixture);
+    fixture.run_for_secs(5);
+    assert!(fixture.strays_report(2, TOPIC).contains("set_aside_backup"));
 }

@@ -236,7 +236,8 @@ impl Origins<'_> {
             // The replica is new, or can copy its leader's log.
             None
         } else if is_declared_restored(holder) {
-            (!log.exists() && !recovery.had_other_topic).then_some(Cause::NotRestored)
+            let lacks_all = log.size_bytes() == 0 && recovery.missing_offsets.is_some();
+            (lacks_all || !log.exists() && !recovery.had_other_topic).then_some(Cause::NotRestored)
         } else if is_exchanged
             || self.is_outdated(holder, key, assigned)
             || partition.replicas == [self.local] && self.was_replaced(holder)

@@ -62,6 +62,11 @@ impl RecentLogs {
         })
     }
 
+    /// Returns the topic ID in a partition's entry of the previous run.
+    pub(super) fn get(&self, partition: &TopicPartition) -> Option<TopicId> {
+        self.expected.lock().get(partition).copied()
+    }
+
     /// Removes a partition's entry of the previous run, and returns its topic ID.
     pub(super) fn take(&self, partition: &TopicPartition) -> Option<TopicId> {
         self.expected.lock().remove(partition)

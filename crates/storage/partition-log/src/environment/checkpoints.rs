@@ -5,10 +5,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use fail_stop::Mutex;
-use types::{Offset, TopicPartition};
+use types::{Offset, TopicId, TopicPartition};
 
 use super::DirectoryState;
 use super::checkpoint_file::{CheckpointFile, Offsets};
@@ -28,6 +28,10 @@ pub(crate) struct Checkpoints {
     recovery_points: CheckpointFile,
     log_starts: CheckpointFile,
     high_watermarks: CheckpointFile,
+    /// Counts the changes of the topic IDs in `logs`.
+    topic_id_version: AtomicU64,
+    /// The version in the file. This lock is held while the file is written, and is taken first.
+    pub(crate) written_topic_ids: Mutex<u64>,
     /// Partition directories to flush before log start offsets are written. No other lock is taken
     /// while this one is held.
     unflushed_directories: Mutex<BTreeSet<PathBuf>>,
@@ -47,6 +51,7 @@ pub(crate) struct LogOffsets {
     /// `None` until the replica records it in this run.
     pub(crate) high_watermark: Option<Offset>,
     pub(crate) state: LogState,
+    pub(crate) topic_id: Option<TopicId>,
 }
 
 /// Whether a log is open. An open log prevents a clean shutdown.
@@ -103,6 +108,8 @@ impl Checkpoints {
             recovery_points: CheckpointFile::new(RECOVERY_POINTS, recovery_points),
             log_starts: CheckpointFile::new(LOG_STARTS, log_starts),
             high_watermarks: CheckpointFile::new(HIGH_WATERMARKS, high_watermarks),
+            topic_id_version: AtomicU64::new(0),
+            written_topic_ids: Mutex::default(),
             unflushed_directories: Mutex::default(),
             is_cancelled: AtomicBool::new(false),
             is_disk_full: AtomicBool::new(false),
@@ -133,12 +140,25 @@ impl Checkpoints {
     }
 
     /// Updates the offsets of a log. Returns `false` if the log is unknown.
-    fn update_offsets(
+    pub(crate) fn update_offsets(
         &self,
         partition: &TopicPartition,
         change: impl FnOnce(&mut LogOffsets),
     ) -> bool {
         self.logs.lock().get_mut(partition).map(change).is_some()
+    }
+
+    /// Returns the version and the lines of the topic IDs, unless they are those of `written`.
+    pub(crate) fn topic_ids_after(&self, written: u64) -> Option<(u64, String)> {
+        let logs = self.logs.lock();
+        let version = self.topic_id_version.load(Ordering::Relaxed);
+        let lines = logs.iter().filter_map(|(name, it)| {
+            Some(format!(
+                "{} {} {}\n",
+                name.topic, name.partition, it.topic_id?
+            ))
+        });
+        (version > written).then(|| (version, lines.collect()))
     }
 
     /// Prevents all periodic writes that have not begun.
@@ -149,6 +169,7 @@ impl Checkpoints {
     /// Cancels periodic writes, and blocks until the one in flight has ended.
     pub(crate) fn end_periodic_writes(&self) {
         self.cancel_periodic_writes();
+        drop(self.written_topic_ids.lock());
         for kind in CheckpointKind::ALL {
             self.file(kind).wait_for_writer();
         }
@@ -166,6 +187,7 @@ impl DirectoryState {
     pub(crate) fn publish_log_state(
         &self,
         partition: &TopicPartition,
+        topic_id: Option<TopicId>,
         recovery_point: Offset,
         log_start: Option<Offset>,
         state: LogState,
@@ -178,6 +200,11 @@ impl DirectoryState {
         entry.recovery_point = Some(recovery_point);
         entry.log_start = log_start;
         entry.state = state;
+        if std::mem::replace(&mut entry.topic_id, topic_id) != topic_id {
+            self.checkpoints
+                .topic_id_version
+                .fetch_add(1, Ordering::Relaxed);
+        }
     }
 
     /// Records the high watermark of a log for the next checkpoint.
@@ -357,7 +384,11 @@ impl DirectoryState {
     ) -> LogOffsets {
         // The log is not open here until the switch.
         let state = LogState::Closed;
-        let offsets = LogOffsets { state, ..offsets };
+        let offsets = LogOffsets {
+            state,
+            topic_id: None,
+            ..offsets
+        };
         let earlier = self
             .checkpoints
             .logs
@@ -392,17 +423,21 @@ impl DirectoryState {
 
     pub(crate) fn write_checkpoints(&self) -> Result<(), LogError> {
         self.write_current(CheckpointKind::RecoveryPoints)?;
-        self.write_current(CheckpointKind::LogStarts)
+        self.write_current(CheckpointKind::LogStarts)?;
+        self.write_topic_ids()
     }
 
     pub(crate) fn write_high_watermarks(&self) -> Result<(), LogError> {
         self.write_current(CheckpointKind::HighWatermarks)
     }
 
-    /// Writes all three files, the canary and the history stamp. Skips the remaining ones if the
+    /// Writes all checkpoints, the canary and the history stamp. Skips the remaining ones if the
     /// directory is released meanwhile.
     pub(crate) fn write_periodic_checkpoints(&self) -> Result<(), LogError> {
         let checkpoints = &self.checkpoints;
+        if !checkpoints.is_cancelled.load(Ordering::SeqCst) {
+            self.write_topic_ids()?;
+        }
         let written = CheckpointKind::ALL.into_iter().try_for_each(|kind| {
             self.flush_prerequisites(kind)?;
             checkpoints.file(kind).replace(self, |stored| {

@@ -130,6 +130,8 @@ fn log_start_marker_is_flushed_by_next_checkpoint() {
     };
     let checkpoint =
         |fixture: &mut Fixture| run_checkpoint(&fixture.directory().begin_checkpoint().unwrap());
+    // Only the first checkpoint writes the topic ID.
+    checkpoint(&mut fixture);
     let usual = syncs_during(&mut fixture, checkpoint);
     assert_eq!(syncs_during(&mut fixture, advance), 0);
     assert_eq!(syncs_during(&mut fixture, checkpoint), usual + 1);
@@ -153,7 +155,8 @@ fn checkpoint_keeps_high_watermark_of_log_that_is_not_open_yet() {
 #[test]
 fn new_start_offset_adds_no_flush_to_checkpoint() {
     let mut fixture = crate::support::scrubbing::flushed_log(40);
-    let [unchanged, advanced] = [0, 4].map(|start| {
+    // Only the first checkpoint writes the topic ID.
+    let [_, unchanged, advanced] = [0, 0, 4].map(|start| {
         let (before, now) = (fixture.disk.sync_count(), fixture.now);
         fixture.log().advance_log_start(Offset(start), now).unwrap();
         fixture.directory().write_checkpoints().unwrap();

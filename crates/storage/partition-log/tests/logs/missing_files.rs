@@ -395,13 +395,18 @@ fn hole_between_the_appends_of_a_follower_is_found() {
             .append_as_follower(&[batch(end.0, &["a"], now.wall.0)], now)
             .unwrap();
     }
-    let endings: [fn(&mut Fixture); 4] = [
+    let endings: [fn(&mut Fixture); 6] = [
         |it| assert!(it.log().check_for_hole()),
         |it| {
             it.now.instant = it.now.instant + std::time::Duration::from_secs(1);
             follow(it);
         },
         |it| fill(it, 40),
+        |it| it.log().assign_epoch(types::LeaderEpoch(9)).unwrap(),
+        |it| {
+            fill(it, 40);
+            it.restart_clean();
+        },
         Fixture::restart_clean,
     ];
     for (index, end) in endings.into_iter().enumerate() {
@@ -417,4 +422,18 @@ fn hole_between_the_appends_of_a_follower_is_found() {
             "{index}"
         );
     }
+}
+
+#[test]
+fn roll_keeps_a_segment_that_was_put_back() {
+    let (mut fixture, path) = (Fixture::new(small_config()), segment_path(0, "log"));
+    fixture.log().ensure_directory().unwrap();
+    fixture
+        .disk
+        .write_atomically(&path, batch(0, &["a"], 0).bytes())
+        .unwrap();
+    let error = fixture.try_append(0, &["b"]).unwrap_err();
+    assert!(error.to_string().contains("restart the broker"), "{error}");
+    fixture.restart_clean();
+    assert_eq!(fixture.values(), [(0, "a".to_owned())]);
 }
