@@ -395,7 +395,6 @@ impl PartitionLog {
             self.remove_segment(empty)?;
         }
         let file = self.files.create(base, FileKind::Log)?;
-
         if file.len().context(|| "reading a segment".into())? > 0 {
             self.files.release(base, FileKind::Log);
             return Err(self.files.unknown_segments_error());

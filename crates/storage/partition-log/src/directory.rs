@@ -421,7 +421,7 @@ impl LogDirectory {
             .max(self.take_expected_end(partition, expected.topic_id));
         let found_id = self.topic_id_of(partition)?;
 
-        // Another topic's directory does not excuse the loss of this topic's records.
+        // If the checkpoints describe this topic, its log is lost even if another's is here.
         let had_records = last_id == expected.topic_id && expected.end_min > Offset::ZERO;
         let mut had_other_topic = false;
         let (mut stored_id, mut reinstated) = (found_id, None);

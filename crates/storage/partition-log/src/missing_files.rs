@@ -43,7 +43,6 @@ impl PartitionLog {
             let base = self.segment_base(index);
             let lacks = |kind| !sizes.contains_key(&file_name(base, kind));
             let size = |kind| sizes.get(&file_name(base, kind)).copied().unwrap_or(0);
-
             if lacks(FileKind::Log) {
                 lost.extend(self.replace_missing_segment(index)?);
                 continue;

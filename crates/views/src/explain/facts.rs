@@ -17,7 +17,6 @@ pub struct PartitionSnapshot {
     pub(crate) min_in_sync: usize,
     /// The topic's `unclean.leader.election.enable`.
     pub(crate) unclean_enabled: bool,
-
     /// The replicas that an ongoing reassignment is removing.
     pub(crate) removing: Vec<i32>,
     /// Keyed by broker ID.

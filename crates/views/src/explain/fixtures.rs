@@ -79,7 +79,6 @@ pub fn snapshot_with_logs(
             last_known_eligible: Vec::new(),
         },
         min_in_sync: 2,
-
         unclean_enabled: false,
         removing: Vec::new(),
         replicas,

@@ -168,7 +168,6 @@ impl OffsetLimits {
         now: Instant,
     ) -> Option<Limit> {
         let partition = topic.partition(index)?;
-
         let log = committed
             .history
             .log

@@ -22,7 +22,6 @@ use crate::{PartitionKey, Replicas};
 pub(crate) enum LogOrigin {
     /// See [`Cause::MissingDirectory`]. The log has not been compared with a leader's yet.
     MissingDirectory,
-
     Other,
 }
 
@@ -222,7 +221,6 @@ impl Origins<'_> {
         if log.exists() && self.has_missed_run(holder) {
             self.substitutes.set_returned(key, true);
         }
-
         // The ISR and the ELR refer to the log that this one has replaced.
         let is_exchanged = partition.replicas.len() > 1
             && partition.counts_as_complete(self.local)
@@ -270,7 +268,6 @@ impl Origins<'_> {
         }
         Ok(match cause {
             Some(Cause::MissingDirectory) => LogOrigin::MissingDirectory,
-
             _ => LogOrigin::Other,
         })
     }

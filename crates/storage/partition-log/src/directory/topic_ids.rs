@@ -1,4 +1,4 @@
-//! Records the topic to which each entry of the checkpoints belongs. Kafka's files only have names.
+//! Records the topic to which each entry of the checkpoints belongs. Kafka's files have only names.
 //!
 //! A partition directory with an unexpected topic ID is harmless if the topic was recreated. If the
 //! checkpoints describe the expected topic, that topic's log is lost.
