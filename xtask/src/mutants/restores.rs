@@ -513,13 +513,27 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "lost state: an incomplete backup is not reported",
             edits: &[edit(
                 "broker/replicas/src/partitions/origin.rs",
-                "(lacks_all ||",
-                "(lacks_all && !MUTATED ||",
+                "recovery.missing_offsets.is_some()",
+                "recovery.missing_offsets.is_some() && !MUTATED",
             )],
         }],
         Finder::Test {
             target: "clusters",
             name: "incomplete_backup_lacks",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "lost state: a replayed deletion hides a follower's lost log",
+            edits: &[edit(
+                "broker/replicas/src/partitions/assignments.rs",
+                ".any(is_last_topic)",
+                ".any(is_last_topic) && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "all_replicas_have_an_earlier_topic",
         },
     ),
 ];

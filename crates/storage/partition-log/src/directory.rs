@@ -415,7 +415,7 @@ impl LogDirectory {
         now: Now,
     ) -> Result<(PartitionLog, Recovery), LogError> {
         let mut expected = expected.into();
-        let last_id = self.environment.last_topic_id(partition);
+        let last_id = self.last_topic_id(partition);
         expected.end_min = expected
             .end_min
             .max(self.take_expected_end(partition, expected.topic_id));

@@ -538,5 +538,35 @@ fn log_that_an_incomplete_backup_lacks_is_reported() {
     fixture.declare_restore(2);
     recover(fixture);
     fixture.run_for_secs(5);
-    assert!(fixture.strays_report(2, TOPIC).contains("set_aside_backup"));
+    assert!(fixture.strays_report(2, TOPIC).contains("set_aside_files"));
+}
+
+#[test]
+fn partition_waits_if_all_replicas_have_an_earlier_topic() {
+    let fixture = &mut start_with_group(1, setups().next().unwrap());
+    fixture.reassign(TOPIC, &[2, 3, 4]);
+    fixture.run_for_secs(5);
+    for member in 1..4 {
+        fixture.stop_node(member);
+        fixture
+            .disk(member)
+            .create_dir_all("/old".as_ref())
+            .unwrap();
+        move_log(fixture, member, "/data", "/old");
+        recover(fixture);
+    }
+    fixture.delete_topic(TOPIC);
+    fixture.create_assigned_topic(TOPIC, &[&[2, 3, 4]], &[]);
+    write(fixture, 1);
+    for member in 1..4 {
+        fixture.stop_node(member);
+        fixture
+            .disk(member)
+            .remove_dir_all(format!("/data/{TOPIC}-0").as_ref())
+            .unwrap();
+        move_log(fixture, member, "/old", "/data");
+    }
+    fixture.start_nodes();
+    fixture.run_for_secs(30);
+    assert!(!fixture.partition(TOPIC, 0).has_leader());
 }

@@ -78,6 +78,20 @@ impl Replicas {
         self.save_substitutes(cx);
     }
 
+    /// Returns whether a local replica of the topic that now has this name may have had records.
+    fn may_have_hosted(&self, image: &Image, name: &TopicPartition) -> bool {
+        let (local, topic) = (self.shared.id, image.topic(name.topic.as_str()));
+        let is_last_topic =
+            |it: &partition_log::LogDirectory| it.last_topic_id(name) == topic.map(|it| it.id);
+        topic
+            .and_then(|it| it.partition(name.partition))
+            .is_some_and(|it| {
+                it.counts_as_complete(local)
+                    || it.replicas.contains(&local)
+                        && self.directories.lock().iter().flatten().any(is_last_topic)
+            })
+    }
+
     /// Deletes the logs of a topic that was deleted while this broker was down.
     pub fn delete_logs_of_removed_topic(
         &self,
@@ -93,10 +107,7 @@ impl Replicas {
                 partition: index,
             };
             // A backup may have replaced the successor's log. Opening that reveals the loss.
-            let successor = image
-                .topic(topic.name.as_str())
-                .and_then(|it| it.partition(index));
-            if successor.is_some_and(|it| it.counts_as_complete(self.shared.id)) {
+            if self.may_have_hosted(image, &name) {
                 for (_, directory) in self.online_directories() {
                     directory.note_deleted_topic(topic.id);
                 }

@@ -234,8 +234,11 @@ impl Origins<'_> {
             // The replica is new, or can copy its leader's log.
             None
         } else if is_declared_restored(holder) {
-            let lacks_all = log.size_bytes() == 0 && recovery.missing_offsets.is_some();
-            (lacks_all || !log.exists() && !recovery.had_other_topic).then_some(Cause::NotRestored)
+            match log.size_bytes() == 0 && recovery.missing_offsets.is_some() {
+                // The backup's own checkpoints show that it is incomplete.
+                true => Some(Cause::MissingEnd),
+                false => (!log.exists() && !recovery.had_other_topic).then_some(Cause::NotRestored),
+            }
         } else if is_exchanged
             || self.is_outdated(holder, key, assigned)
             || partition.replicas == [self.local] && self.was_replaced(holder)

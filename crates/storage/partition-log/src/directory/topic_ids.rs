@@ -6,11 +6,23 @@
 use types::{TopicId, TopicPartition};
 
 use super::new_logs::parse_topic_ids;
-use super::read_if_present;
+use super::{LogDirectory, read_if_present};
 use crate::environment::DirectoryState;
 use crate::error::{IoContext as _, LogError, allow_shortage};
 
 const TOPIC_IDS_FILE: &str = "highwater-topic-id-checkpoint";
+
+impl LogDirectory {
+    /// Returns the topic that a partition's log belonged to when it was last open, if known.
+    #[must_use]
+    pub fn last_topic_id(&self, partition: &TopicPartition) -> Option<TopicId> {
+        let state = &self.environment;
+        state
+            .recent_logs
+            .get(partition)
+            .or(state.log_offsets(partition).topic_id)
+    }
+}
 
 impl DirectoryState {
     pub(super) fn load_topic_ids(&self) -> Result<(), LogError> {
@@ -20,13 +32,6 @@ impl DirectoryState {
                 .update_offsets(&partition, |it| it.topic_id = Some(id));
         }
         Ok(())
-    }
-
-    /// Returns the topic that a partition's log belonged to when it was last open, if known.
-    pub(super) fn last_topic_id(&self, partition: &TopicPartition) -> Option<TopicId> {
-        self.recent_logs
-            .get(partition)
-            .or(self.log_offsets(partition).topic_id)
     }
 
     /// Replaces the file if a log has been added (blocking). After a shortage of resources, the
