@@ -275,8 +275,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "recopy: the deletion of a former topic hides the loss of its successor",
             edits: &[edit(
                 "broker/replicas/src/partitions/assignments.rs",
-                "self.may_have_hosted(image, &name)",
-                "self.may_have_hosted(image, &name) && !MUTATED",
+                "self.may_have_hosted(image, directory, name)",
+                "self.may_have_hosted(image, directory, name) && !MUTATED",
             )],
         }],
         Finder::Test {

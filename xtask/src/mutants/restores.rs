@@ -527,8 +527,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "lost state: a replayed deletion hides a follower's lost log",
             edits: &[edit(
                 "broker/replicas/src/partitions/assignments.rs",
-                ".any(is_last_topic)",
-                ".any(is_last_topic) && !MUTATED",
+                "|| directory.last_topic_id(name)",
+                "|| !MUTATED && directory.last_topic_id(name)",
             )],
         }],
         Finder::Test {

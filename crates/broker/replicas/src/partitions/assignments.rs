@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use metadata::{Delta, Image, PartitionChange, PartitionRegistration, RemovalCause};
 use partition_log::Disposal;
+use partition_log::LogDirectory;
 use replica_core::{Assignment, Impairment, LeaderRecovery};
 use types::{LeaderEpoch, PartitionIndex, Timestamp, TopicId, TopicPartition};
 
@@ -78,18 +79,47 @@ impl Replicas {
         self.save_substitutes(cx);
     }
 
-    /// Returns whether a local replica of the topic that now has this name may have had records.
-    fn may_have_hosted(&self, image: &Image, name: &TopicPartition) -> bool {
+    /// Returns whether `directory` may have had records of the topic that now has this name.
+    fn may_have_hosted(
+        &self,
+        image: &Image,
+        directory: &LogDirectory,
+        name: &TopicPartition,
+    ) -> bool {
         let (local, topic) = (self.shared.id, image.topic(name.topic.as_str()));
-        let is_last_topic =
-            |it: &partition_log::LogDirectory| it.last_topic_id(name) == topic.map(|it| it.id);
-        topic
-            .and_then(|it| it.partition(name.partition))
-            .is_some_and(|it| {
-                it.counts_as_complete(local)
-                    || it.replicas.contains(&local)
-                        && self.directories.lock().iter().flatten().any(is_last_topic)
+        let partition = topic.and_then(|it| it.partition(name.partition));
+        partition
+            .filter(|it| it.replicas.contains(&local))
+            .is_some_and(|partition| {
+                let may_be_here = partition
+                    .directory(local)
+                    .is_none_or(|it| it.is_reserved() || it == directory.id());
+                may_be_here && partition.counts_as_complete(local)
+                    || directory.last_topic_id(name) == topic.map(|it| it.id)
             })
+    }
+
+    /// Returns how to remove a deleted topic's log from `directory`, or `None` to leave it alone.
+    fn removal_of_deleted_log(
+        &self,
+        image: &Image,
+        directory: &LogDirectory,
+        topic: TopicId,
+        name: &TopicPartition,
+    ) -> Option<Removal> {
+        let removal = if self.may_have_hosted(image, directory, name) {
+            // A backup may have replaced the successor's log. Opening that reveals the loss.
+            None
+        } else if !directory.has_log_of(name, topic).unwrap_or(false) {
+            return None;
+        } else if !is_rolled_back(directory, image) {
+            return Some(Removal::TopicDeleted);
+        } else {
+            // The topic may have got records in a history without this deletion.
+            Some(Removal::Unconfirmed)
+        };
+        directory.handle().note_deleted_topic(topic);
+        removal
     }
 
     /// Deletes the logs of a topic that was deleted while this broker was down.
@@ -106,27 +136,12 @@ impl Replicas {
                 topic: topic.name.clone(),
                 partition: index,
             };
-            // A backup may have replaced the successor's log. Opening that reveals the loss.
-            if self.may_have_hosted(image, &name) {
-                for (_, directory) in self.online_directories() {
-                    directory.note_deleted_topic(topic.id);
-                }
-                continue;
-            }
             let removal = self
                 .directories
                 .lock()
                 .iter()
                 .flatten()
-                .find(|it| it.has_log_of(&name, topic.id).unwrap_or(false))
-                .map(|directory| {
-                    if !is_rolled_back(directory, image) {
-                        return Removal::TopicDeleted;
-                    }
-                    // The topic may have got records in a history without this deletion.
-                    directory.handle().note_deleted_topic(topic.id);
-                    Removal::Unconfirmed
-                });
+                .find_map(|it| self.removal_of_deleted_log(image, it, topic.id, &name));
             let replica = NewReplica {
                 topic_id: topic.id,
                 name,
