@@ -16,7 +16,6 @@ use replica_core::{
 use types::{BrokerId, LeaderEpoch, Now, Offset};
 
 use super::divergence::TailStatus;
-use super::origin::LogOrigin;
 use super::{HostedPartition, PartitionState};
 use crate::monitoring::losses::{Elections, Loss};
 use crate::runtime::context::Effects;
@@ -277,7 +276,7 @@ impl PartitionState {
     /// if that is current, but only a response shows that a doubtful log is complete.
     fn reported_high_watermark(&self, leader: BrokerId) -> Offset {
         let is_doubtful = self.is_incomplete()
-            || self.origin == LogOrigin::MissingDirectory
+            || self.lacks_directory
             || self.has_deleted_all_records()
             || self.has_doubtful_start();
         match is_doubtful && self.checked_leader != Some(leader) {

@@ -20,7 +20,6 @@ use types::{BrokerId, LeaderEpoch, Now, Offset, PartitionEpoch, TopicId, TopicPa
 use super::due_checks::{Check, DueChecks};
 use super::in_doubt::InDoubt;
 use super::log_copy::LogCopy;
-use super::origin::LogOrigin;
 use super::{Completeness, PartitionSettings};
 use crate::monitoring::counters::TopicCounters;
 use crate::monitoring::problems::ReplicaProblem;
@@ -66,7 +65,9 @@ pub struct PartitionState {
     pub(crate) is_retired: bool,
     /// Whether the log is known to differ from the leader's.
     pub(crate) completeness: Completeness,
-    pub(super) origin: LogOrigin,
+    /// Whether the log stands in for one in a missing directory, and has not been compared with a
+    /// leader's yet.
+    pub(super) lacks_directory: bool,
     /// Whether a reassignment may delete other replicas as soon as this one joins the ISR.
     pub(super) may_complete_reassignment: bool,
     /// The leader that `completeness` refers to.
@@ -121,7 +122,7 @@ impl HostedPartition {
             in_doubt: InDoubt::default(),
             is_rewound: false,
             is_retired: false,
-            origin: LogOrigin::Other,
+            lacks_directory: false,
             may_complete_reassignment: false,
             checked_leader: None,
             unclean_epoch: LeaderEpoch::NONE,

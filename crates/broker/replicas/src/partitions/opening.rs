@@ -11,7 +11,8 @@ use partition_log::{EndPolicy, ExpectedLog, LogDirectory, LogError, PartitionLog
 use replica_core::{Replica, ReplicaOffsets};
 use types::{Now, Offset, PartitionIndex, TopicId, TopicName, TopicPartition};
 
-use super::origin::{LogOrigin, Origins, is_declared_restored};
+use super::origin::{Origins, is_declared_restored};
+use super::substitutes::Cause;
 use super::transactions::log_open_transactions;
 use super::{HostedPartition, PartitionSettings};
 use crate::Replicas;
@@ -42,7 +43,8 @@ struct Location {
 struct OpenedLog {
     log: Box<PartitionLog>,
     high_watermark: Offset,
-    origin: LogOrigin,
+    /// Why the log is a substitute.
+    cause: Option<Cause>,
     /// Whether the log is empty, has lost files or is corrupt.
     may_lack_records: bool,
 }
@@ -200,7 +202,7 @@ impl Replicas {
         let OpenedLog {
             log,
             high_watermark,
-            origin,
+            cause,
             may_lack_records,
         } = opened.map_err(|error| HostingError::Log(location.directory, error))?;
         if may_lack_records {
@@ -223,7 +225,7 @@ impl Replicas {
             *log,
             new.settings.clone(),
         );
-        hosted.lock().origin = origin;
+        hosted.lock().lacks_directory = cause == Some(Cause::MissingDirectory);
         self.partitions.insert(hosted);
         Ok(())
     }
@@ -299,7 +301,7 @@ fn open_log(
     producers.on_high_watermark(high_watermark);
     log_open_transactions(name, producers);
     Ok(OpenedLog {
-        origin: origins.record(directory, new, (&mut log, &recovery))?,
+        cause: origins.record(directory, new, (&mut log, &recovery))?,
         log: Box::new(log),
         high_watermark,
         may_lack_records,

@@ -18,13 +18,6 @@ use super::substitutes::{Cause, Substitute, Substitutes, UNKNOWN_ORIGINAL};
 use crate::reports::log_reports::read_log_end;
 use crate::{PartitionKey, Replicas};
 
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum LogOrigin {
-    /// See [`Cause::MissingDirectory`]. The log has not been compared with a leader's yet.
-    MissingDirectory,
-    Other,
-}
-
 /// Whether a directory of an earlier run is missing.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum MissingDirectories {
@@ -202,12 +195,13 @@ impl Origins<'_> {
     }
 
     /// Classifies a log that was just opened in `holder`, and records it if it is a substitute.
+    /// Returns why it is one.
     pub(super) fn record(
         &self,
         holder: &LogDirectory,
         new: &NewReplica<'_>,
         (log, recovery): (&mut PartitionLog, &Recovery),
-    ) -> Result<LogOrigin, LogError> {
+    ) -> Result<Option<Cause>, LogError> {
         let (partition, key) = (new.registration, (new.topic_id, new.name.partition));
         let assigned = partition.directory(self.local);
         // A start may have ended after it had marked the log, and before it had listed it.
@@ -269,10 +263,7 @@ impl Origins<'_> {
             self.replace_substitute(holder, key, end, found);
             self.substitutes.note_opened();
         }
-        Ok(match cause {
-            Some(Cause::MissingDirectory) => LogOrigin::MissingDirectory,
-            _ => LogOrigin::Other,
-        })
+        Ok(cause)
     }
 
     /// Combines what this start has `found` with the entries of earlier runs that still apply.
@@ -376,16 +367,16 @@ impl PartitionState {
         local: BrokerId,
         partition: &PartitionRegistration,
     ) -> Result<(), LogError> {
-        if self.origin != LogOrigin::MissingDirectory {
+        if !self.lacks_directory {
             return Ok(());
         }
         if self.checked_leader.is_some()
             || self.replica.leader().is_some()
             || partition.replicas == [local]
         {
-            self.origin = LogOrigin::Other;
+            self.lacks_directory = false;
         } else if may_need_replica(partition, local) {
-            self.origin = LogOrigin::Other;
+            self.lacks_directory = false;
             self.log.record_lost_files()?;
         }
         Ok(())
