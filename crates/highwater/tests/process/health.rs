@@ -174,6 +174,15 @@ fn declared_restore_is_reported_until_it_is_accepted() {
     fs::remove_dir_all(data.path()).unwrap();
     assert!(!declare(&["--allow-empty"]), "the directory is missing");
     write_three_segments(data.path());
+    let nested = data.path().join("backup");
+    fs::create_dir(&nested).unwrap();
+    fs::copy(
+        data.path().join("meta.properties"),
+        nested.join("meta.properties"),
+    )
+    .unwrap();
+    assert!(!declare(&[]), "the backup is nested");
+    fs::remove_dir_all(nested).unwrap();
     assert!(declare(&[]));
 
     let node = single_node(data.path());

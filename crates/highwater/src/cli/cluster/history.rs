@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use client::{ChangeMode, ClientError, Cluster, ConfigChange, LogDirectoryState, Resource};
-use environment::Write;
+use environment::{Disk as _, Write};
 use environment_os::OsDisk;
 use metadata::{
     ACCEPTED_LOGS_SETTING, TAKEOVER_ACCEPTS_LOSS_SETTING, TAKEOVER_SETTING, UNACCEPTED_ROLLBACK,
@@ -38,6 +38,7 @@ pub(crate) fn declare_restore(
         let text = "a controller needs no declaration: run the command on every broker";
         return output.print_result(text, &json!({"directories": []}));
     }
+    reject_nested_backups(&config)?;
     let mut directories = config.log_dirs.iter();
     if !command.allow_empty
         && let Some(path) =
@@ -67,6 +68,35 @@ pub(crate) fn declare_restore(
     let paths = Vec::from_iter(changed.iter().map(|it| it.display().to_string()));
     let text = format!("declared the restore in {}", paths.join(", "));
     output.print_result(&text, &json!({"directories": paths}))
+}
+
+/// Fails if a backup was copied into a log directory instead of replacing it.
+fn reject_nested_backups(config: &BrokerConfig) -> Result<(), Failure> {
+    let configured = Vec::from_iter(config.log_dirs.iter().chain([&config.metadata_log_dir]));
+    for directory in &configured {
+        let entries = OsDisk.list(directory).unwrap_or_default();
+        let nested = entries
+            .iter()
+            .map(|it| directory.join(&it.name))
+            .find(|it| {
+                !configured.contains(&it) && LogDirectory::cluster_id_at(&OsDisk, it).is_some()
+            });
+        if let Some(nested) = nested {
+            return Err(Failure::new(
+                FAILED,
+                format!(
+                    "{} is another log directory, which the broker would not read",
+                    nested.display()
+                ),
+                format!(
+                    "If it is the backup to restore, replace the contents of {} with its contents. \
+                     Otherwise move it elsewhere.",
+                    directory.display()
+                ),
+            ));
+        }
+    }
+    Ok(())
 }
 
 /// Raises the controller epoch in ZooKeeper to the highest that this broker has seen.
