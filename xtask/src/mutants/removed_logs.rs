@@ -312,4 +312,33 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "recreated_after_backup",
         },
     ),
+    (
+        &[Mutant {
+            name: "lost state: a reassignment deletes a segment that was put back",
+            edits: &[edit(
+                "broker/replicas/src/partitions/removal.rs",
+                "log.has_unknown_records()?",
+                "log.has_unknown_records()? && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "moves_keep_segment",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "lost state: a disk move shortens a segment that was put back",
+            edits: &[edit(
+                "storage/partition-log/src/moving.rs",
+                "sizes.remove(PARTITION_METADATA);",
+                "sizes.remove(PARTITION_METADATA); if MUTATED { \
+                 sizes.values_mut().for_each(|it| *it = self.size_bytes().min(*it)); }",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "moves_keep_segment",
+        },
+    ),
 ];

@@ -425,4 +425,18 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "running_copy_of_a_voter",
         },
     ),
+    (
+        &[Mutant {
+            name: "lost state: a running node overwrites a backup",
+            edits: &[edit(
+                "storage/partition-log/src/file_cache/guards.rs",
+                "if id == guard.id",
+                "if id == guard.id || MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "leaves_the_backup",
+        },
+    ),
 ];

@@ -12,12 +12,12 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
 
 use codec::External;
-use environment::{Disk, DiskUsage, Entry, File, OpenMode};
+use environment::{Disk, DiskUsage, Entry, File, FileId, OpenMode};
 use rustix::fs::FallocateFlags;
 use rustix::io::{Errno, ReadWriteFlags};
 
 use crate::data_threads::run_blocking;
-use crate::locks::FileLock;
+use crate::locks::{FileLock, file_id};
 
 /// Maximum number of slices per `pwritev`. The kernel's limit is 1024.
 const SLICES_MAX: usize = 64;
@@ -113,6 +113,10 @@ impl Disk for OsDisk {
 
     fn file_len(&self, path: &Path) -> io::Result<u64> {
         Ok(fs::metadata(path)?.len())
+    }
+
+    fn file_id(&self, path: &Path) -> io::Result<FileId> {
+        Ok(file_id(&fs::metadata(path)?))
     }
 
     fn sync_dir(&self, path: &Path) -> io::Result<()> {

@@ -38,6 +38,13 @@ pub struct Entry {
     pub len: u64,
 }
 
+/// See [`Disk::file_id`].
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
+pub struct FileId {
+    pub device: u64,
+    pub inode: u64,
+}
+
 /// The size of a volume, in bytes.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct DiskUsage {
@@ -89,6 +96,12 @@ pub trait Disk: Send + Sync + fmt::Debug {
     /// Returns the length of the file that is now at `path`.
     fn file_len(&self, path: &Path) -> io::Result<u64> {
         self.open(path, OpenMode::Read)?.len()
+    }
+
+    /// Identifies the file that is now at `path`. No other file has that ID while this one is open.
+    /// By default, all files have the same ID.
+    fn file_id(&self, path: &Path) -> io::Result<FileId> {
+        self.file_len(path).map(|_| FileId::default())
     }
 
     /// Makes the creations, renames and removals in a directory durable.

@@ -15,7 +15,7 @@ mod zookeeper;
 
 pub use call::{Call, CallError, CallId, Endpoint, OutgoingRequest, Response, Role, Versions};
 pub use disk::{
-    BulkThresholds, Disk, DiskUsage, Entry, File, Job, OpenMode, is_out_of_descriptors,
+    BulkThresholds, Disk, DiskUsage, Entry, File, FileId, Job, OpenMode, is_out_of_descriptors,
     map_in_parallel,
 };
 pub use lane::Lane;

@@ -378,7 +378,6 @@ impl PartitionLog {
 
     /// Seals the active segment and starts a new one at `base`.
     pub(crate) fn roll(&mut self, base: Offset, now: Now) -> Result<(), LogError> {
-        self.files.environment.verify_path()?;
         self.ensure_directory()?;
         self.seal()?;
         if !self.segments.is_empty() {

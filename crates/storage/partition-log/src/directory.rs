@@ -143,8 +143,8 @@ impl LogDirectory {
             .context(|| format!("listing {}", path.display()))?;
         let listed = list_partition_directories(&entries);
 
-        let identity =
-            Identity::load_or_create(&*disk, entropy, path, identity, !listed.is_empty())?;
+        let load = || Identity::load_or_create(&*disk, entropy, path, identity, !listed.is_empty());
+        let (identity, file) = files.guard_directory(path, load)?;
         let boot = disk.boot_and_mount_id(path).ok();
         let previous = restart::PreviousMarker::read(&*disk, path)?;
         let has_logs = listed.iter().any(is_replica);
@@ -169,7 +169,7 @@ impl LogDirectory {
         let checkpoints = Checkpoints::new(recovery_points, log_starts, high_watermarks);
         let cleaner_offsets = CheckpointFile::new(CLEANER_OFFSETS, cleaner_offsets);
         let mut environment =
-            DirectoryState::new(files, path, identity, checkpoints, cleaner_offsets);
+            DirectoryState::new(files, path, identity, file, checkpoints, cleaner_offsets);
         environment.load_topic_ids()?;
         environment.strays = StrayDirectories::load(&*disk, &environment.path, &listed)?;
         environment.departures = departures::Departures::load(&entries);

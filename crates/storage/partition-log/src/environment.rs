@@ -6,8 +6,8 @@ mod checkpoints;
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use environment::File;
@@ -37,8 +37,8 @@ pub(crate) struct DirectoryState {
     pub(crate) file_cache: Arc<FileCache>,
     pub(crate) path: PathBuf,
     identity: Mutex<Identity>,
-    /// An open file from which the driver determines the disk of a job.
-    pub(crate) disk_handle: OnceLock<Arc<dyn File>>,
+    /// The open `meta.properties`, from which the driver determines the disk of a job.
+    pub(crate) identity_file: Mutex<Arc<dyn File>>,
     pub(crate) checkpoints: Checkpoints,
     pending_removals: Mutex<BTreeSet<(Instant, PathBuf)>>,
     clock: Mutex<WallClock>,
@@ -69,6 +69,7 @@ impl DirectoryState {
         files: Arc<FileCache>,
         path: PathBuf,
         identity: Identity,
+        identity_file: Arc<dyn File>,
         checkpoints: Checkpoints,
         cleaner_offsets: CheckpointFile,
     ) -> Self {
@@ -76,7 +77,7 @@ impl DirectoryState {
             file_cache: files,
             path,
             identity: Mutex::new(identity),
-            disk_handle: OnceLock::new(),
+            identity_file: Mutex::new(identity_file),
             checkpoints,
             pending_removals: Mutex::default(),
             clock: Mutex::default(),
@@ -96,8 +97,8 @@ impl DirectoryState {
         }
     }
 
-    /// Fails with a disk failure if the directory was removed or unmounted, or if another volume
-    /// was mounted at its path, whose files must not be overwritten.
+    /// Fails with a disk failure if the directory was removed or replaced, as opening any file
+    /// does. Also notices another directory's files that were copied over this one's.
     pub(crate) fn verify_path(&self) -> Result<(), LogError> {
         verify_directory_id(&**self.file_cache.disk(), &self.path, self.id())
     }
@@ -108,9 +109,16 @@ impl DirectoryState {
 
     /// Stores the cluster ID in `meta.properties`.
     pub(crate) fn set_cluster_id(&self, cluster_id: &str) -> Result<(), LogError> {
-        self.identity
-            .lock()
-            .set_cluster_id(&**self.file_cache.disk(), &self.path, cluster_id)
+        let mut identity = self.identity.lock();
+        if identity.set_cluster_id(&self.path, cluster_id)? {
+            let disk = &**self.file_cache.disk();
+            verify_directory_id(disk, &self.path, identity.directory_id)?;
+            let ((), file) = self
+                .file_cache
+                .guard_directory(&self.path, || identity.write(disk, &self.path))?;
+            *self.identity_file.lock() = file;
+        }
+        Ok(())
     }
 
     /// Sets the disk reserve: free space that appends must leave unused, capped at 2% of the

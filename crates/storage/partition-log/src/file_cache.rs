@@ -1,18 +1,21 @@
 //! A bounded cache of open segment files, which keeps the process within its file descriptor limit.
 
-mod evicting_disk;
+mod guards;
+mod log_disk;
 
 use std::collections::{HashMap, HashSet, VecDeque};
 use std::io;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::{Arc, Weak};
 
 use environment::{Disk, File, OpenMode};
 use fail_stop::{Mutex, MutexGuard};
 use types::Offset;
 
+use crate::error::{IoContext as _, LogError};
 use crate::names::FileKind;
-use evicting_disk::EvictingDisk;
+use guards::DirectoryGuards;
+use log_disk::LogDisk;
 
 /// Identifies a file while its log is open, even if the log's directory is renamed.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
@@ -32,6 +35,7 @@ pub struct FileCache {
     disk: Arc<dyn Disk>,
     capacity: usize,
     entries: Arc<SharedEntries>,
+    guards: Arc<DirectoryGuards>,
 }
 
 /// The cache entries. No other lock is taken while this one is held.
@@ -95,22 +99,41 @@ impl FileCache {
     /// Creates a cache that keeps at most `capacity` files of `disk` open.
     #[must_use]
     pub fn new(disk: Arc<dyn Disk>, capacity: usize) -> Self {
+        let guards = Arc::<DirectoryGuards>::default();
         let cached = Arc::<SharedEntries>::default();
         Self {
-            disk: Arc::new(EvictingDisk {
+            disk: Arc::new(LogDisk {
                 disk,
                 cache_entries: Arc::clone(&cached),
+                guards: Arc::clone(&guards),
             }),
             capacity: capacity.max(1),
             entries: cached,
+            guards,
         }
     }
 
     /// Returns the disk, wrapped so that cached files are closed when the process runs out of file
-    /// descriptors.
+    /// descriptors, and so that replaced log directories stay untouched.
     #[must_use]
     pub fn disk(&self) -> &Arc<dyn Disk> {
         &self.disk
+    }
+
+    /// Runs `prepare`, which may write the `meta.properties` of `directory`, and then
+    /// [guards](guards) that directory. Also returns the file, which must stay open.
+    pub(crate) fn guard_directory<T>(
+        &self,
+        directory: &Path,
+        prepare: impl FnOnce() -> Result<T, LogError>,
+    ) -> Result<(T, Arc<dyn File>), LogError> {
+        self.guards.remove(directory);
+        let prepared = prepare()?;
+        let file = self.guards.add(&*self.disk, directory);
+        Ok((
+            prepared,
+            file.context(|| format!("opening {}", directory.display()))?,
+        ))
     }
 
     #[must_use]

@@ -216,16 +216,6 @@ impl PartitionLog {
             .collect();
         // The copy has had this file since it was created.
         sizes.remove(PARTITION_METADATA);
-        // A failed append may have left bytes that the next one overwrites.
-        if let Some(active) = self.segments.last()
-            && self
-                .corrupt_ranges
-                .iter()
-                .all(|it| it.segment != active.base)
-            && let Some(size) = sizes.get_mut(&file_name(active.base, FileKind::Log))
-        {
-            *size = active.size.min(*size);
-        }
         Ok(sizes)
     }
 }

@@ -6,8 +6,9 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
+use types::Offset;
+
 use crate::error::{IoContext, LogError};
-use crate::files::truncate_file;
 use crate::log::PartitionLog;
 use crate::names::FileKind;
 
@@ -97,9 +98,7 @@ impl PartitionLog {
             return Ok(());
         };
         if reservation.bytes > 0 && reservation.end > segment.size {
-            let file = self.files.open(segment.base, FileKind::Log)?;
-            truncate_file(&*file, segment.size)
-                .context(|| "releasing reserved space of a segment".into())?;
+            self.free_space_beyond_end(segment.base)?;
         }
         Ok(())
     }
@@ -112,8 +111,15 @@ impl PartitionLog {
         if last.size < SEGMENT_BYTES_MIN && !self.config.preallocate {
             return Ok(());
         }
-        let file = self.files.open(last.base, FileKind::Log)?;
-        truncate_file(&*file, u64::MAX).context(|| "releasing reserved space of a segment".into())
+        self.free_space_beyond_end(last.base)
+    }
+
+    /// Truncates a segment's file to its own length, which an operator may have changed.
+    fn free_space_beyond_end(&self, base: Offset) -> Result<(), LogError> {
+        let file = self.files.open(base, FileKind::Log)?;
+        file.len()
+            .and_then(|len| file.set_len(len))
+            .context(|| "releasing reserved space of a segment".into())
     }
 
     /// Releases the preallocated space if nothing was appended since the last call, unless

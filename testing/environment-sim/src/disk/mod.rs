@@ -14,7 +14,7 @@ use std::path::{Component, Path};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use environment::{BulkThresholds, Disk, DiskUsage, Entry, File, OpenMode};
+use environment::{BulkThresholds, Disk, DiskUsage, Entry, File, FileId, OpenMode};
 
 use crate::Random;
 use content::Content;
@@ -426,6 +426,11 @@ impl Disk for SimDisk {
     fn file_len(&self, path: &Path) -> io::Result<u64> {
         let state = self.state();
         Ok(state.contents[state.tree.file(&path_components(path))?].len())
+    }
+
+    fn file_id(&self, path: &Path) -> io::Result<FileId> {
+        let inode = self.state().tree.file(&path_components(path))? as u64;
+        Ok(FileId { device: 0, inode })
     }
 
     fn sync_dir(&self, path: &Path) -> io::Result<()> {

@@ -1,9 +1,16 @@
-//! Segments are shortened or replaced while their broker runs.
+//! Files are shortened or replaced while their broker runs.
+
+use std::collections::BTreeMap;
+use std::path::Path;
 
 use environment::{Disk as _, OpenMode};
-use scenarios::{Fixture, TOPIC, TOPIC_RESOURCE, sized_fetch_request};
+use environment_sim::Crash;
+use scenarios::{Fixture, TOPIC, TOPIC_RESOURCE, alter_log_dir_request, sized_fetch_request};
 
-use crate::ledger::{read_all, recover, setups, start_ledger, stored, try_write, write};
+use crate::ledger::{
+    SHORT_RETENTION, read_all, recover, set_aside, setups, start_ledger, stored, try_write, write,
+};
+use crate::restores::back_up;
 
 fn segment(base: i64) -> String {
     format!("/data/{TOPIC}-0/{base:020}.log")
@@ -75,5 +82,63 @@ fn unflushed_records_that_disappear_are_repaired() {
             fixture.wait_until("a write", |it| try_write(it, 2));
         }
         fixture.wait_until("the repair", |it| stored(it, 1).starts_with(&[0, 1, 2]));
+    }
+}
+
+#[test]
+fn moves_keep_segment_that_was_put_back_while_the_broker_ran() {
+    for (is_empty, is_reassigned) in [(true, true), (false, true), (false, false)] {
+        let fixture = &mut start_ledger(1, setups().next().unwrap(), SHORT_RETENTION);
+        fixture.reassign(TOPIC, &[2]);
+        let backup = back_up(fixture, 1);
+        write(fixture, 1);
+        let content = fixture.disk(1).read(segment(0).as_ref()).unwrap();
+        fixture.stop_node(1);
+        match is_empty {
+            true => fixture
+                .disk(1)
+                .remove_dir_all(format!("/data/{TOPIC}-0").as_ref())
+                .unwrap(),
+            false => fixture.disk(1).restore(&backup),
+        }
+        fixture.cluster.configure(1, "log.dirs=/data,/second");
+        recover(fixture);
+        replace_segment(fixture, &content);
+        if is_reassigned {
+            fixture.reassign(TOPIC, &[3]);
+            fixture.run_for_secs(70);
+            assert_eq!(set_aside(fixture, 1), [0, 1]);
+        } else {
+            fixture.send_to(1, 2, &alter_log_dir_request(TOPIC, &[0], "/second"));
+            fixture.run_for_secs(5);
+            let moved = segment(0).replace("/data", "/second");
+            assert_eq!(fixture.disk(1).read(moved.as_ref()).unwrap(), content);
+        }
+    }
+}
+
+#[test]
+fn running_node_leaves_the_backup_that_replaces_its_directory_unchanged() {
+    for member in [0, 1] {
+        let fixture = &mut start_ledger(1, setups().next().unwrap(), "");
+        let disk = fixture.disk(member);
+        let read_files = || {
+            let paths = disk.files_below("/data".as_ref()).into_iter();
+            BTreeMap::from_iter(paths.map(|it| (it.clone(), disk.read(it.as_ref()).unwrap())))
+        };
+        let backup = read_files();
+        write(fixture, 1);
+        disk.rename("/data".as_ref(), "/old".as_ref()).unwrap();
+        for (path, content) in &backup {
+            disk.create_dir_all(Path::new(path).parent().unwrap())
+                .unwrap();
+            disk.write_atomically(path.as_ref(), content).unwrap();
+        }
+        fixture.cluster.crash(3, Crash::Process);
+        fixture.wait_until("the exit", |it| {
+            try_write(it, 2);
+            it.exit_reason(member).is_some()
+        });
+        assert!(read_files() == backup, "member {member}");
     }
 }

@@ -92,20 +92,15 @@ impl Replicas {
             .filter_map(|(index, directory)| Some((index, directory.as_ref()?.begin_checkpoint())))
             .collect();
         for (index, checkpoint) in started {
-            match checkpoint {
-                Ok(checkpoint) => {
-                    let checkpoint = Arc::new(DirectoryJob {
-                        checkpoint,
-                        sweep: sweeps.remove(&index).unwrap_or_default(),
-                        checks: checks.remove(&index).unwrap_or_default(),
-                        incomplete_logs: OnceLock::new(),
-                    });
-                    let disk_job = DiskJob::Checkpoint(index, Arc::clone(&checkpoint));
-                    let job = self.disk_jobs.begin(cx.now.instant, disk_job);
-                    cx.out.push(Output::Run(job, checkpoint));
-                }
-                Err(error) => on_checkpoint_error(&mut cx.effects, index, &error),
-            }
+            let checkpoint = Arc::new(DirectoryJob {
+                checkpoint,
+                sweep: sweeps.remove(&index).unwrap_or_default(),
+                checks: checks.remove(&index).unwrap_or_default(),
+                incomplete_logs: OnceLock::new(),
+            });
+            let disk_job = DiskJob::Checkpoint(index, Arc::clone(&checkpoint));
+            let job = self.disk_jobs.begin(cx.now.instant, disk_job);
+            cx.out.push(Output::Run(job, checkpoint));
         }
         let config = &self.shared.config.replica;
         let at = cx.now.instant + config.high_watermark_checkpoint_interval;

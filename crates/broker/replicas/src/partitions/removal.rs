@@ -146,7 +146,9 @@ impl Replicas {
     ) -> Result<(), LogError> {
         let topic = log.topic_id().unwrap_or_default();
         let elections = self.losses.elections(topic, log.partition().partition);
-        let is_pinned = disposal == Disposal::Keep;
+        // No leader can confirm records that this log has never read.
+        let has_unknown_records = log.has_unknown_records()?;
+        let is_pinned = disposal == Disposal::Keep || has_unknown_records;
         log.record_removal();
         // Even without records, a pinned log may be the only one that knows the next offset.
         let start = if is_pinned {
@@ -154,7 +156,7 @@ impl Replicas {
         } else {
             log.log_start_offset()
         };
-        if start == log.log_end_offset() {
+        if start == log.log_end_offset() && !has_unknown_records {
             return log.delete_empty();
         }
         let offsets = log.log_start_offset()..log.log_end_offset();

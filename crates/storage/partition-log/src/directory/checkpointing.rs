@@ -47,13 +47,13 @@ impl Job for CheckpointJob {
 }
 
 impl LogDirectory {
-    /// Creates the job for a periodic checkpoint. The first call opens a file to identify the disk,
-    /// which can fail.
-    pub fn begin_checkpoint(&self) -> Result<CheckpointJob, LogError> {
-        Ok(CheckpointJob {
+    /// Creates the job for a periodic checkpoint.
+    #[must_use]
+    pub fn begin_checkpoint(&self) -> CheckpointJob {
+        CheckpointJob {
             environment: Arc::clone(&self.environment),
-            file: self.handle().disk_handle()?,
-        })
+            file: self.handle().disk_handle(),
+        }
     }
 
     /// Writes the recovery points and log start offsets of all logs (blocking).

@@ -3,10 +3,9 @@
 use std::path::Path;
 use std::sync::Arc;
 
-use environment::{Disk, DiskUsage, File, OpenMode};
+use environment::{Disk, DiskUsage, File};
 use types::{DirectoryId, Instant, TopicPartition};
 
-use super::identity::META_PROPERTIES_FILE;
 use crate::environment::DirectoryState;
 use crate::error::{IoContext, LogError};
 use crate::moving::space_for_moves;
@@ -60,17 +59,9 @@ impl DirectoryHandle {
         self.environment.remove_due(now)
     }
 
-    /// Returns a file from which the driver can determine this directory's disk. The first call
-    /// opens it.
-    pub(crate) fn disk_handle(&self) -> Result<Arc<dyn File>, LogError> {
-        let cached = &self.environment.disk_handle;
-        if let Some(file) = cached.get() {
-            return Ok(Arc::clone(file));
-        }
-        let path = self.path().join(META_PROPERTIES_FILE);
-        let opened = self.disk().open(&path, OpenMode::Read);
-        let file = opened.context(|| format!("opening {}", path.display()))?;
-        Ok(Arc::clone(cached.get_or_init(|| file)))
+    /// Returns a file from which the driver can determine this directory's disk.
+    pub(crate) fn disk_handle(&self) -> Arc<dyn File> {
+        Arc::clone(&self.environment.identity_file.lock())
     }
 
     pub(super) fn disk(&self) -> &dyn Disk {

@@ -76,26 +76,23 @@ impl Identity {
         Ok(identity)
     }
 
+    /// Returns whether the ID is new, and must be written. Fails if the directory at `path` belongs
+    /// to another cluster.
     pub(crate) fn set_cluster_id(
         &mut self,
-        disk: &dyn Disk,
         path: &Path,
         cluster_id: &str,
-    ) -> Result<(), LogError> {
+    ) -> Result<bool, LogError> {
         check_property(
             IdentityProperty::ClusterId,
             path,
             self.cluster_id.as_deref(),
             cluster_id,
         )?;
-        if self.cluster_id.is_none() {
-            self.cluster_id = Some(cluster_id.to_owned());
-            self.write(disk, path)?;
-        }
-        Ok(())
+        Ok(self.cluster_id.replace(cluster_id.to_owned()).is_none())
     }
 
-    fn write(&self, disk: &dyn Disk, path: &Path) -> Result<(), LogError> {
+    pub(crate) fn write(&self, disk: &dyn Disk, path: &Path) -> Result<(), LogError> {
         let (node, directory) = (self.node_id.0.to_string(), self.directory_id.to_string());
         let mut properties = Vec::new();
         if let Some(cluster) = &self.cluster_id {

@@ -18,7 +18,6 @@ impl DirectoryHandle {
     /// concurrently.
     pub fn write_substitutes(&self, text: &str) -> Result<(), LogError> {
         let (disk, path) = (self.disk(), self.path().join(SUBSTITUTES_FILE));
-        self.environment.verify_path()?;
         let written = match text.is_empty() {
             true => {
                 allow_missing(disk.remove_file(&path)).and_then(|()| disk.sync_dir(self.path()))

@@ -41,7 +41,6 @@ impl DirectoryState {
         let Some((version, lines)) = self.checkpoints.topic_ids_after(*written) else {
             return Ok(());
         };
-        self.verify_path()?;
         let path = self.path.join(TOPIC_IDS_FILE);
         let result = self
             .file_cache

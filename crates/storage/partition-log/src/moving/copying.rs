@@ -83,7 +83,7 @@ impl LogMove {
             topic_id,
             destination: destination.clone(),
             path: destination.path().join(name),
-            disk_handle: destination.disk_handle()?,
+            disk_handle: destination.disk_handle(),
             state: Mutex::new(state),
         })
     }

@@ -17,7 +17,7 @@ fn with_pending_checkpoint() -> (Fixture, CheckpointJob) {
     fill_with_pairs(&mut fixture, 10);
     fixture.flush();
     fixture.log().record_high_watermark(Offset(20));
-    let checkpoint = fixture.directory().begin_checkpoint().unwrap();
+    let checkpoint = fixture.directory().begin_checkpoint();
     (fixture, checkpoint)
 }
 
@@ -129,7 +129,7 @@ fn log_start_marker_is_flushed_by_next_checkpoint() {
         fixture.log().advance_log_start(Offset(4), now).unwrap();
     };
     let checkpoint =
-        |fixture: &mut Fixture| run_checkpoint(&fixture.directory().begin_checkpoint().unwrap());
+        |fixture: &mut Fixture| run_checkpoint(&fixture.directory().begin_checkpoint());
     // Only the first checkpoint writes the topic ID.
     checkpoint(&mut fixture);
     let usual = syncs_during(&mut fixture, checkpoint);
@@ -147,7 +147,7 @@ fn checkpoint_keeps_high_watermark_of_log_that_is_not_open_yet() {
     fixture.close_clean();
     // A broker opens its logs only once it has reached the controller.
     let directory = fixture.open_directory();
-    run_checkpoint(&directory.begin_checkpoint().unwrap());
+    run_checkpoint(&directory.begin_checkpoint());
     let high_watermark = directory.checkpointed_high_watermark(&partition());
     assert_eq!(high_watermark, Some(Offset(20)));
 }

@@ -176,7 +176,7 @@ fn deleting_segments_below_the_start_does_not_flush() {
 fn segments_below_the_start_are_deleted_if_the_checkpoint_does_not_fit() {
     let mut fixture = filled(tiered_config());
     let (now, size) = (fixture.now, fixture.log().size_bytes());
-    let checkpoint = fixture.directory().begin_checkpoint().unwrap();
+    let checkpoint = fixture.directory().begin_checkpoint();
     fixture.disk.limit_space(Some(0));
     fixture.log().advance_log_start(Offset(150), now).unwrap();
     assert!(checkpoint.run().is_err());

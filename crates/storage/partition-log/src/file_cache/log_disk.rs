@@ -1,22 +1,27 @@
-//! A disk that closes cached files when the process has no file descriptor left.
+//! The disk through which a node uses its log directories.
 
 use std::io;
 use std::path::Path;
 use std::sync::Arc;
 
-use environment::{BulkThresholds, Disk, DiskUsage, Entry, File, OpenMode, is_out_of_descriptors};
+use environment::{
+    BulkThresholds, Disk, DiskUsage, Entry, File, FileId, OpenMode, is_out_of_descriptors,
+};
 
 use super::SharedEntries;
+use super::guards::DirectoryGuards;
 
 /// Wraps a disk. An operation that runs out of file descriptors is retried after closing half of
-/// the cached files, until the cache is empty.
+/// the cached files, until the cache is empty. No file is opened, renamed or removed in a
+/// directory that was [replaced](super::guards).
 #[derive(Debug)]
-pub(super) struct EvictingDisk {
+pub(super) struct LogDisk {
     pub(super) disk: Arc<dyn Disk>,
     pub(super) cache_entries: Arc<SharedEntries>,
+    pub(super) guards: Arc<DirectoryGuards>,
 }
 
-impl EvictingDisk {
+impl LogDisk {
     fn retry_with_eviction<T>(
         &self,
         operation: impl Fn(&dyn Disk) -> io::Result<T>,
@@ -31,8 +36,9 @@ impl EvictingDisk {
     }
 }
 
-impl Disk for EvictingDisk {
+impl Disk for LogDisk {
     fn open(&self, path: &Path, mode: OpenMode) -> io::Result<Arc<dyn File>> {
+        self.guards.check(&*self.disk, path)?;
         self.retry_with_eviction(|disk| disk.open(path, mode))
     }
 
@@ -41,18 +47,22 @@ impl Disk for EvictingDisk {
     }
 
     fn create_dir_all(&self, path: &Path) -> io::Result<()> {
+        self.guards.check(&*self.disk, path)?;
         self.disk.create_dir_all(path)
     }
 
     fn rename(&self, from: &Path, to: &Path) -> io::Result<()> {
+        self.guards.check(&*self.disk, from)?;
         self.disk.rename(from, to)
     }
 
     fn remove_file(&self, path: &Path) -> io::Result<()> {
+        self.guards.check(&*self.disk, path)?;
         self.disk.remove_file(path)
     }
 
     fn remove_dir_all(&self, path: &Path) -> io::Result<()> {
+        self.guards.check(&*self.disk, path)?;
         self.retry_with_eviction(|disk| disk.remove_dir_all(path))
     }
 
@@ -62,6 +72,10 @@ impl Disk for EvictingDisk {
 
     fn file_len(&self, path: &Path) -> io::Result<u64> {
         self.retry_with_eviction(|disk| disk.file_len(path))
+    }
+
+    fn file_id(&self, path: &Path) -> io::Result<FileId> {
+        self.disk.file_id(path)
     }
 
     fn sync_dir(&self, path: &Path) -> io::Result<()> {
