@@ -444,8 +444,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "rewinds: the epoch of another cluster is trusted",
             edits: &[edit(
                 "broker/group-core/src/offsets/history.rs",
-                "!= UNLIMITED_EPOCH",
-                "!= UNLIMITED_EPOCH && !MUTATED",
+                "== UNLIMITED_EPOCH",
+                "== UNLIMITED_EPOCH || MUTATED",
             )],
         }],
         Finder::Test {

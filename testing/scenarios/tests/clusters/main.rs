@@ -71,5 +71,6 @@ mod unknown_directories;
 mod unsupported_requests;
 mod volumes;
 mod voters;
+mod wrong_backups;
 mod wrong_volumes;
 mod zookeeper;

@@ -169,8 +169,7 @@ impl OffsetLimits {
     ) -> Option<Limit> {
         let partition = topic.partition(index)?;
         let log = committed
-            .history
-            .log
+            .log_version()
             .or_else(|| estimate_log_version(image, partition, committed.commit_timestamp))?;
         if !partition.has_leader() {
             return Some(Limit::without_leader(committed, log, partition));

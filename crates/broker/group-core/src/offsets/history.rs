@@ -38,7 +38,7 @@ pub struct OffsetHistory {
 
 impl OffsetHistory {
     /// Creates the history of the offset that follows `previous`.
-    /// Returns `None` if the partition or the epoch is unknown, or the commit is too large.
+    /// Returns `None` if the partition is unknown, or the commit is too large.
     pub(super) fn new(
         cluster: &dyn ClusterView,
         previous: Option<&CommittedOffset>,
@@ -50,16 +50,21 @@ impl OffsetHistory {
         }: CommitContext,
     ) -> Option<Self> {
         let mut log = cluster.log_version(&commit.topic, commit.partition)?;
-        // The coordinator's metadata is behind, or the offset was copied from another cluster.
-        if commit.leader_epoch > log.leader_epoch && commit.leader_epoch != UNLIMITED_EPOCH {
-            return None;
-        }
+
         let earlier_max = BRANCHES_MAX
             .min(BRANCHES_PER_COMMIT_MAX / offset_count)
             .checked_sub(1)?;
         let previous = previous.filter(|it| !it.is_of_other_topic(commit.topic_id));
+        // An epoch that the coordinator does not know may be that of another cluster.
+        let current_epoch = log.leader_epoch;
+        let with_epoch = |mut log: LogVersion, epoch: LeaderEpoch| {
+            if epoch <= current_epoch || epoch == UNLIMITED_EPOCH {
+                log.leader_epoch = log.leader_epoch.max(epoch);
+            }
+            log
+        };
         let previous_log = previous
-            .and_then(|it| it.history.log)
+            .and_then(|it| Some(with_epoch(it.history.log?, it.leader_epoch)))
             .unwrap_or(LogVersion::before(log.branch.epoch));
         let older = previous
             .into_iter()
@@ -80,7 +85,7 @@ impl OffsetHistory {
                 .find(|it| it.leader_epoch < loss.epoch)
                 .unwrap_or(LogVersion::before(loss.epoch));
         }
-        log.leader_epoch = log.leader_epoch.max(commit.leader_epoch);
+        log = with_epoch(log, commit.leader_epoch);
         let replaced = previous.filter(|_| previous_log.branch.epoch != log.branch.epoch);
         let earlier = replaced
             .map(|it| (it.offset, previous_log))
@@ -112,7 +117,7 @@ impl Loss {
             .is_none_or(|it| now.0.saturating_sub(it.0) < LATE_COMMITS_MS);
         let is_repeated = previous.is_some_and(|it| {
             it.offset == offset
-                && match it.history.log {
+                && match it.log_version() {
                     Some(log) => log.leader_epoch < self.epoch,
                     None => self.time > Some(it.commit_timestamp),
                 }
@@ -130,6 +135,15 @@ pub(super) struct CommitContext {
 }
 
 impl CommittedOffset {
+    /// Returns the version of the log that this offset refers to. Returns `None` if that was not
+    /// stored, or if the coordinator did not know the leader epoch of the commit.
+    #[must_use]
+    pub fn log_version(&self) -> Option<LogVersion> {
+        self.history
+            .log
+            .filter(|it| it.leader_epoch >= self.leader_epoch)
+    }
+
     /// Returns whether both topic IDs are known and differ.
     #[must_use]
     pub fn is_of_other_topic(&self, id: TopicId) -> bool {

@@ -254,8 +254,10 @@ fn open_log(
     for other in others.clone() {
         directory.take_removal_from(other, new.topic_id, name.partition);
     }
-    // The entries of a directory that was out of use may describe a deleted topic.
+    // The entries of a directory that was out of use may describe a deleted topic. A deleted
+    // topic's log must leave them to its successor.
     let ends = others
+        .filter(|_| origins.image.topics().by_id(new.topic_id).is_some())
         .filter(|it| {
             partition.directory(local) == Some(it.id())
                 || !it.has_missed_run([directory].into_iter())

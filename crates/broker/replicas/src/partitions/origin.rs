@@ -38,7 +38,7 @@ pub(crate) struct Origins<'a> {
     /// The previous run, if the directories were missing in it.
     missed_epoch: Option<BrokerEpoch>,
     missing: MissingDirectories,
-    image: Arc<Image>,
+    pub(super) image: Arc<Image>,
     substitutes: &'a Substitutes,
 }
 
