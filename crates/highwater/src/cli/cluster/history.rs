@@ -34,11 +34,11 @@ pub(crate) fn declare_restore(
     if command.zookeeper_only {
         return continue_with_zookeeper(&config, output);
     }
+    reject_nested_backups(&config)?;
     if !config.roles.broker {
         let text = "a controller needs no declaration: run the command on every broker";
         return output.print_result(text, &json!({"directories": []}));
     }
-    reject_nested_backups(&config)?;
     let mut directories = config.log_dirs.iter();
     if !command.allow_empty
         && let Some(path) =
@@ -85,7 +85,7 @@ fn reject_nested_backups(config: &BrokerConfig) -> Result<(), Failure> {
             return Err(Failure::new(
                 FAILED,
                 format!(
-                    "{} is another log directory, which the broker would not read",
+                    "{} is another log directory, which the node would not read",
                     nested.display()
                 ),
                 format!(
