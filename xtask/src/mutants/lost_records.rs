@@ -400,14 +400,14 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         &[Mutant {
             name: "a new log overwrites existing segments",
             edits: &[edit(
-                "storage/partition-log/src/files.rs",
-                ".any(is_segment)",
-                ".any(is_segment) && !MUTATED",
+                "storage/partition-log/src/freezing.rs",
+                "None => len > 0",
+                "None => !MUTATED && len > 0",
             )],
         }],
         Finder::Test {
-            target: "clusters",
-            name: "moved_under_running_broker",
+            target: "logs",
+            name: "first_append_notices",
         },
     ),
     (

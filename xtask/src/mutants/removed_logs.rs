@@ -317,8 +317,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "lost state: a reassignment deletes a segment that was put back",
             edits: &[edit(
                 "broker/replicas/src/partitions/removal.rs",
-                "log.has_unknown_records()?",
-                "log.has_unknown_records()? && !MUTATED",
+                "log.has_unknown_bytes()?",
+                "log.has_unknown_bytes()? && !MUTATED",
             )],
         }],
         Finder::Test {
@@ -339,6 +339,105 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         Finder::Test {
             target: "clusters",
             name: "moves_keep_segment",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "lost state: a log ignores records that were put back",
+            edits: &[edit(
+                "storage/partition-log/src/freezing.rs",
+                "if is_unknown {",
+                "if is_unknown && !MUTATED {",
+            )],
+        }],
+        Finder::Test {
+            target: "logs",
+            name: "freezing::",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "lost state: segments that were put back expire",
+            edits: &[edit(
+                "storage/partition-log/src/open.rs",
+                "Restart::Unclean | Restart::Copied)",
+                "Restart::Unclean | Restart::Copied) || MUTATED && restart.is_clean()",
+            )],
+        }],
+        Finder::Test {
+            target: "logs",
+            name: "do_not_expire",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "lost state: a frozen leader does not withdraw",
+            edits: &[edit(
+                "broker/replicas/src/disks/frozen_logs.rs",
+                ".is_frozen()",
+                ".is_frozen() && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "leader_with_unknown_records",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "lost state: a controller overwrites a restored log",
+            edits: &[edit(
+                "controller/metadata-store/src/embedded/log/lost_files.rs",
+                "!own.is_same_file(found)",
+                "!own.is_same_file(found) && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "leaves_the_backup",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "lost state: a deleted topic takes the checkpoints of its successor",
+            edits: &[edit(
+                "broker/replicas/src/partitions/opening.rs",
+                "|_| origins.image",
+                "|_| MUTATED || origins.image",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "earlier_topic_counts",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "lost state: an unknown epoch erases earlier offsets",
+            edits: &[edit(
+                "broker/group-core/src/offsets/history.rs",
+                "let current_epoch =",
+                "if MUTATED && commit.leader_epoch > log.leader_epoch { return None; } \
+                 let current_epoch =",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "commit_with_an_unknown_epoch",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "lost state: a segment of another branch is spliced into the log",
+            edits: &[edit(
+                "storage/partition-log/src/freezing.rs",
+                "self.is_other_branch(&found)?",
+                "!MUTATED && self.is_other_branch(&found)?",
+            )],
+        }],
+        Finder::Test {
+            target: "logs",
+            name: "another_branch_is_not",
         },
     ),
 ];

@@ -541,8 +541,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "lost state: a roll overwrites a segment that was put back",
             edits: &[edit(
                 "storage/partition-log/src/append.rs",
-                "return Err(self.files.unknown_segments_error());",
-                "if !MUTATED { return Err(self.files.unknown_segments_error()); }",
+                "return Err(self.freeze());",
+                "if !MUTATED { return Err(self.freeze()); }",
             )],
         }],
         Finder::Test {

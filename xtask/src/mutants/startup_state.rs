@@ -276,8 +276,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "startup: flushed records expire",
             edits: &[edit(
                 "storage/partition-log/src/open.rs",
-                "expires: !matches!",
-                "expires: MUTATED || !matches!",
+                "expires: matches!",
+                "expires: MUTATED || matches!",
             )],
         }],
         Finder::Test {
@@ -430,8 +430,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "lost state: a running node overwrites a backup",
             edits: &[edit(
                 "storage/partition-log/src/file_cache/guards.rs",
-                "if id == guard.id",
-                "if id == guard.id || MUTATED",
+                "if id.is_same_file(guard.id)",
+                "if id.is_same_file(guard.id) || MUTATED",
             )],
         }],
         Finder::Test {

@@ -17,7 +17,7 @@ use rustix::fs::FallocateFlags;
 use rustix::io::{Errno, ReadWriteFlags};
 
 use crate::data_threads::run_blocking;
-use crate::locks::{FileLock, file_id};
+use crate::locks::FileLock;
 
 /// Maximum number of slices per `pwritev`. The kernel's limit is 1024.
 const SLICES_MAX: usize = 64;
@@ -116,7 +116,12 @@ impl Disk for OsDisk {
     }
 
     fn file_id(&self, path: &Path) -> io::Result<FileId> {
-        Ok(file_id(&fs::metadata(path)?))
+        let file = fs::metadata(path)?;
+        Ok(FileId {
+            device: file.dev(),
+            inode: file.ino(),
+            changed_at: Some((file.ctime(), file.ctime_nsec())),
+        })
     }
 
     fn sync_dir(&self, path: &Path) -> io::Result<()> {
@@ -335,6 +340,20 @@ mod tests {
         disk.write_atomically(&path.join("f"), b"new")
             .expect("replaced");
         assert_eq!(disk.read(&path.join("f")).expect("read"), b"new");
+    }
+
+    #[test]
+    fn file_id_survives_a_change_of_either_its_inode_number_or_its_time() {
+        let file = tempfile::NamedTempFile::new().expect("a file");
+        let id = OsDisk.file_id(file.path()).expect("known");
+        let (inode, changed_at) = (id.inode + 1, Some((1, 0)));
+        assert!(id.is_same_file(FileId { inode, ..id }));
+        assert!(id.is_same_file(FileId { changed_at, ..id }));
+        assert!(!id.is_same_file(FileId {
+            inode,
+            changed_at,
+            ..id
+        }));
     }
 
     #[test]

@@ -9,11 +9,13 @@ use std::io;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::Path;
 
-use environment::FileId;
 use fail_stop::{Mutex, MutexGuard};
 use rustix::fs::FlockOperation::{NonBlockingLockExclusive, Unlock};
 use rustix::fs::{fcntl_lock, flock, major, minor};
 use rustix::io::Errno;
+
+/// The device and inode of a file.
+type FileId = (u64, u64);
 
 /// The files that this process has locked. They must not be opened again, because closing any
 /// descriptor of a file releases the process's `fcntl` lock on it.
@@ -23,11 +25,8 @@ fn locked_files() -> MutexGuard<'static, BTreeSet<FileId>> {
     LOCKED_FILES.lock()
 }
 
-pub(crate) fn file_id(file: &Metadata) -> FileId {
-    FileId {
-        device: file.dev(),
-        inode: file.ino(),
-    }
+fn file_id(file: &Metadata) -> FileId {
+    (file.dev(), file.ino())
 }
 
 /// An exclusive lock on a file, released on drop.

@@ -39,10 +39,21 @@ pub struct Entry {
 }
 
 /// See [`Disk::file_id`].
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
+#[derive(Clone, Copy, Debug, Default)]
 pub struct FileId {
     pub device: u64,
     pub inode: u64,
+    /// The seconds and nanoseconds of the last status change, which no copy preserves.
+    pub changed_at: Option<(i64, i64)>,
+}
+
+impl FileId {
+    /// Also recognizes an unchanged file on a shared file system with unstable inode numbers.
+    #[must_use]
+    pub fn is_same_file(self, other: Self) -> bool {
+        let is_unchanged = self.changed_at.is_some() && self.changed_at == other.changed_at;
+        self.device == other.device && (self.inode == other.inode || is_unchanged)
+    }
 }
 
 /// The size of a volume, in bytes.
@@ -100,8 +111,8 @@ pub trait Disk: Send + Sync + fmt::Debug {
 
     /// Identifies the file that is now at `path`. No other file has that ID while this one is open.
     /// By default, all files have the same ID.
-    fn file_id(&self, path: &Path) -> io::Result<FileId> {
-        self.file_len(path).map(|_| FileId::default())
+    fn file_id(&self, _path: &Path) -> io::Result<FileId> {
+        Ok(FileId::default())
     }
 
     /// Makes the creations, renames and removals in a directory durable.

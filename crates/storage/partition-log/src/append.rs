@@ -181,11 +181,7 @@ impl PartitionLog {
             bytes,
             rolled: false,
         };
-        self.ensure_directory()?;
-        self.ensure_writer()?;
-        self.check_active_file(0, now.instant)?;
-        self.producers()?;
-        self.epochs()?;
+        self.prepare_append(now)?;
         let (before, segments_before) = (self.log_end, self.segments.len());
         let mut rest = batches;
         while let Some(next) = rest.first() {
@@ -213,6 +209,18 @@ impl PartitionLog {
         );
         self.assert_invariants();
         Ok(appended)
+    }
+
+    /// Creates or checks the files, and loads the state that an append updates.
+    fn prepare_append(&mut self, now: Now) -> Result<(), LogError> {
+        if self.segments.is_empty() {
+            self.protect_active_segment()?;
+        }
+        self.ensure_directory()?;
+        self.ensure_writer()?;
+        self.check_active_file(0, now.instant)?;
+        self.producers()?;
+        self.epochs().map(drop)
     }
 
     /// Rolls back a partially written append, unless the disk has failed.
@@ -396,7 +404,7 @@ impl PartitionLog {
         let file = self.files.create(base, FileKind::Log)?;
         if file.len().context(|| "reading a segment".into())? > 0 {
             self.files.release(base, FileKind::Log);
-            return Err(self.files.unknown_segments_error());
+            return Err(self.freeze());
         }
         if self.segments.is_empty() {
             // Most of a broker's logs may never have a second segment.

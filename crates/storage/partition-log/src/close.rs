@@ -36,6 +36,7 @@ impl PartitionLog {
     ///
     /// After an error, the log does not count as cleanly closed.
     pub fn close_clean(&mut self) -> Result<(), LogError> {
+        self.protect_active_segment()?;
         self.isolate_holes()?;
         self.mark_if_cleaned()?;
         flush_list(self.save_final_segment_list()?)?;
@@ -49,6 +50,7 @@ impl PartitionLog {
     /// Writes all in-memory state without flushing. The caller must then flush the whole volume and
     /// call [`PartitionLog::finish_close`], with no appends in between.
     pub fn begin_close(&mut self) -> Result<(), LogError> {
+        self.protect_active_segment()?;
         self.isolate_holes()?;
         self.mark_if_cleaned()?;
         self.save_final_segment_list()?;

@@ -15,7 +15,7 @@ impl PartitionLog {
         if self.exists {
             return Ok(());
         }
-        self.files.check_no_segments()?;
+        self.protect_files(&self.files.sizes_on_disk()?)?;
         if self.has_lost_files() {
             // The marker must precede all other files, and the removal of the checkpoint entries.
             self.files.create_directory()?;

@@ -4,6 +4,7 @@ use std::fmt;
 use std::io;
 use std::io::ErrorKind::{NotFound, QuotaExceeded, StorageFull, UnexpectedEof};
 use std::ops::Range;
+use std::path::PathBuf;
 
 use types::Offset;
 
@@ -60,16 +61,30 @@ pub enum LogError {
     /// includes the remedy.
     #[error("{0}")]
     Inconsistent(String),
+    #[error(transparent)]
+    Frozen(#[from] FrozenLog),
     /// The log directory was closed because the broker is shutting down.
     #[error("the log directory is closed: this broker is stopping")]
     Closed,
 }
 
+/// An operator has put files into this directory of an open log, which is therefore not used until
+/// the next start.
+#[derive(Clone, Debug, thiserror::Error)]
+#[error("{} has files that were put there while the node was running: restart it to use them",
+    .0.display())]
+pub struct FrozenLog(pub PathBuf);
+
 impl LogError {
     /// Classifies the I/O error of an operation.
     pub fn storage(operation: impl fmt::Display, source: io::Error) -> Self {
         let operation = operation.to_string();
-        if matches!(source.kind(), StorageFull | QuotaExceeded) {
+        if let Some(frozen) = source
+            .get_ref()
+            .and_then(|it| it.downcast_ref::<FrozenLog>())
+        {
+            Self::Frozen(frozen.clone())
+        } else if matches!(source.kind(), StorageFull | QuotaExceeded) {
             Self::DiskFull { operation }
         } else if environment::is_out_of_descriptors(&source) {
             Self::TooManyOpenFiles { operation }
@@ -110,6 +125,7 @@ impl<T> IoContext<T> for io::Result<T> {
 pub(crate) fn allow_shortage<T>(result: Result<T, LogError>) -> Result<Option<T>, LogError> {
     match result {
         Err(error) if error.is_disk_failure() => Err(error),
+        Err(error @ LogError::Frozen(_)) => Err(error),
         result => Ok(result.ok()),
     }
 }

@@ -35,7 +35,7 @@ pub struct FileCache {
     disk: Arc<dyn Disk>,
     capacity: usize,
     entries: Arc<SharedEntries>,
-    guards: Arc<DirectoryGuards>,
+    pub(crate) guards: Arc<DirectoryGuards>,
 }
 
 /// The cache entries. No other lock is taken while this one is held.
@@ -121,7 +121,7 @@ impl FileCache {
     }
 
     /// Runs `prepare`, which may write the `meta.properties` of `directory`, and then
-    /// [guards](guards) that directory. Also returns the file, which must stay open.
+    /// guards that directory. Also returns the file, which must stay open.
     pub(crate) fn guard_directory<T>(
         &self,
         directory: &Path,

@@ -15,7 +15,7 @@ use crate::error::{IoContext as _, LogError};
 use crate::files::LogFiles;
 use crate::last_batch::LastBatch;
 use crate::log::PartitionLog;
-use crate::names::{FileKind, file_name, parse_file_name};
+use crate::names::{FileKind, file_name};
 
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
@@ -80,16 +80,6 @@ impl PartitionLog {
         }
     }
 
-    /// Returns whether the directory has records that were put there while the log was open
-    /// (blocking).
-    pub fn has_unknown_records(&self) -> Result<bool, LogError> {
-        let is_unknown = |(name, len): (String, u64)| match parse_file_name(&name) {
-            Some((base, FileKind::Log)) => len > self.segment_at(base).map_or(0, |(_, it)| it.size),
-            _ => false,
-        };
-        Ok(self.exists && self.files.sizes_on_disk()?.into_iter().any(is_unknown))
-    }
-
     /// If a check is due, fails unless the active segment's file has the segment's size plus the
     /// `written` bytes. A check consists of one call before a write and one after it, because only
     /// the second reveals a copy of the same size.
@@ -146,10 +136,7 @@ impl PartitionLog {
         if found < expected {
             return Err(io::Error::new(io::ErrorKind::UnexpectedEof, reason)).context(checking);
         }
-        Err(LogError::Inconsistent(format!(
-            "{} was replaced while it was in use: {reason}. Restart the node to use it",
-            path.display()
-        )))
+        Err(self.freeze())
     }
 
     /// Fails like a shortened file if a compacted segment was replaced by a longer, and so older,

@@ -10,7 +10,7 @@ use types::{Offset, TopicPartition};
 use crate::environment::DirectoryState;
 use crate::error::{IoContext, LogError};
 use crate::file_cache::FileKey;
-use crate::names::{FileKind, file_name, parse_file_name};
+use crate::names::{FileKind, file_name};
 
 /// Opens, renames and removes the files of one log. Background jobs hold a clone, and bypass the
 /// cache.
@@ -145,23 +145,6 @@ impl LogFiles {
         self.disk()
             .create_dir_all(&path)
             .context(|| format!("creating {}", path.display()))
-    }
-
-    /// Fails if the directory of a new log already has segments, which the log would overwrite.
-    pub(crate) fn check_no_segments(&self) -> Result<(), LogError> {
-        let is_segment = |name: &String| matches!(parse_file_name(name), Some((_, FileKind::Log)));
-        if self.disk().exists(&self.directory()) && self.list_file_names()?.iter().any(is_segment) {
-            return Err(self.unknown_segments_error());
-        }
-        Ok(())
-    }
-
-    pub(crate) fn unknown_segments_error(&self) -> LogError {
-        LogError::Inconsistent(format!(
-            "{} has segments that were put there while the broker was running: restart the broker \
-             to use them",
-            self.directory().display()
-        ))
     }
 
     /// Removes all files of a segment that was marked as deleted.

@@ -38,6 +38,7 @@ mod file_checks;
 mod files;
 mod flush;
 mod former_branch;
+mod freezing;
 mod holes;
 mod incomplete;
 mod index;
@@ -86,7 +87,7 @@ pub use directory::{
     CheckpointJob, ClusterIdentity, DirectoryExport, DirectoryHandle, EndPosition, LastRun,
     ListedDirectory, LogDirectory, OfflineDirectory, OpenedDirectories, Restart, RunId,
 };
-pub use error::LogError;
+pub use error::{FrozenLog, LogError};
 pub use expectation::{EndPolicy, ExpectedLog};
 pub use extent::RangeStats;
 pub use file_cache::FileCache;

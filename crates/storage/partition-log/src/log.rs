@@ -427,6 +427,11 @@ impl PartitionLog {
 
     /// Closes all files and resets the log without any I/O, as required after a disk failure.
     pub fn abandon(&mut self) {
+        self.files
+            .environment
+            .file_cache
+            .guards
+            .unfreeze(&self.path());
         self.release_files();
         let files = LogFiles::new(
             Arc::clone(&self.files.environment),
@@ -544,8 +549,11 @@ impl PartitionLog {
 
     /// Returns the segment with base offset `base`, and its index.
     pub(crate) fn segment_at(&self, base: Offset) -> Option<(usize, &Segment)> {
-        let mut segments = self.segments.iter().enumerate();
-        segments.find(|(_, segment)| segment.base == base)
+        let index = self
+            .segments
+            .binary_search_by_key(&base, |it| it.base)
+            .ok()?;
+        Some((index, &self.segments[index]))
     }
 
     /// Returns the next segment's base offset, or the log end offset for the active segment.

@@ -34,6 +34,7 @@ impl PartitionLog {
             return Ok(Vec::new());
         }
         let sizes = self.files.sizes_on_disk()?;
+        self.protect_files(&sizes)?;
         self.replace_directory_files(&sizes)?;
         self.insert_segments_of_missing_ranges(self.log_start..self.log_end, now.wall);
         let (mut lost, mut lacks_aborts) = (Vec::new(), false);

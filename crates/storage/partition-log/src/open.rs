@@ -171,8 +171,8 @@ impl PartitionLog {
     ) -> Result<LoadedOffsets, LogError> {
         let set_aside = SetAsideOptions {
             cause: TailCause::Precaution,
-            // The recovery point may be too low, so the records may have been flushed.
-            expires: !matches!(restart, Restart::Replaced { .. }),
+            // Unless a machine crash explains them, the records may have been flushed.
+            expires: matches!(restart, Restart::Unclean | Restart::Copied),
             percent_max: expected.stray_percent_max,
         };
         let superseded = self.discard_superseded(&listing.listed, set_aside, now)?;

@@ -112,6 +112,9 @@ impl PartitionLog {
 
     fn apply_truncation(&mut self, plan: TruncationPlan) -> Result<(), LogError> {
         let end = plan.end;
+        if !plan.is_rollback {
+            self.protect_segments(plan.segment_index..self.segments.len())?;
+        }
         // Do everything that needs disk space first, and truncate the epochs last. A follower whose
         // truncation failed must keep reporting the epoch of its last batch, or the leader would
         // miss the divergence.
@@ -328,6 +331,7 @@ impl PartitionLog {
                 log_end_offset: self.log_end,
             });
         }
+        self.protect_segments(0..self.segments.len())?;
         self.flush_swap()?;
         self.truncation_count += 1;
         self.replacement_count += 1;
@@ -425,6 +429,7 @@ impl PartitionLog {
         now: Now,
     ) -> Result<u64, LogError> {
         assert!(self.segments.len() > 1, "cannot delete the active segment");
+        self.protect_segments(0..1)?;
         self.list_gap_after_first_segment()?;
         match cause {
             DeletionCause::LocalRetention => self.remove_segment_list()?,

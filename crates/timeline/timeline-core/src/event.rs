@@ -103,6 +103,7 @@ named_enum! {
         CorruptLog = "corrupt_log",
         LogRepaired = "log_repaired",
         IncompleteLog = "incomplete_log",
+        FilesReplaced = "files_replaced",
         NoFileDescriptors = "no_file_descriptors",
         ListenerClosed = "listener_closed",
         PreferredLeader = "preferred_leader",

@@ -166,6 +166,7 @@ fn template(cause: Cause) -> &'static str {
         C::CorruptLog => "a log on {} was corrupt",
         C::LogRepaired => "{} fetched intact copies from another replica",
         C::IncompleteLog => "a log on {} was incomplete",
+        C::FilesReplaced => "files of a log on {} were replaced while it was running",
         C::NoFileDescriptors => "{} ran out of file descriptors",
         C::ListenerClosed => "a listener of {} rejected all connections",
         C::PreferredLeader => "the controller returned leadership to the preferred replicas",

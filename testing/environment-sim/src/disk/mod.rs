@@ -430,7 +430,10 @@ impl Disk for SimDisk {
 
     fn file_id(&self, path: &Path) -> io::Result<FileId> {
         let inode = self.state().tree.file(&path_components(path))? as u64;
-        Ok(FileId { device: 0, inode })
+        Ok(FileId {
+            inode,
+            ..FileId::default()
+        })
     }
 
     fn sync_dir(&self, path: &Path) -> io::Result<()> {

@@ -8,7 +8,8 @@ use environment_sim::Crash;
 use scenarios::{Fixture, TOPIC, TOPIC_RESOURCE, alter_log_dir_request, sized_fetch_request};
 
 use crate::ledger::{
-    SHORT_RETENTION, read_all, recover, set_aside, setups, start_ledger, stored, try_write, write,
+    SHORT_RETENTION, leader, read_all, recover, set_aside, setups, start_ledger, stored, try_write,
+    write,
 };
 use crate::restores::back_up;
 
@@ -119,16 +120,20 @@ fn moves_keep_segment_that_was_put_back_while_the_broker_ran() {
 
 #[test]
 fn running_node_leaves_the_backup_that_replaces_its_directory_unchanged() {
-    for member in [0, 1] {
+    for (member, directory) in [
+        (0, "/data"),
+        (0, "/data/__cluster_metadata-0"),
+        (1, "/data"),
+    ] {
         let fixture = &mut start_ledger(1, setups().next().unwrap(), "");
         let disk = fixture.disk(member);
         let read_files = || {
-            let paths = disk.files_below("/data".as_ref()).into_iter();
+            let paths = disk.files_below(directory.as_ref()).into_iter();
             BTreeMap::from_iter(paths.map(|it| (it.clone(), disk.read(it.as_ref()).unwrap())))
         };
         let backup = read_files();
         write(fixture, 1);
-        disk.rename("/data".as_ref(), "/old".as_ref()).unwrap();
+        disk.rename(directory.as_ref(), "/old".as_ref()).unwrap();
         for (path, content) in &backup {
             disk.create_dir_all(Path::new(path).parent().unwrap())
                 .unwrap();
@@ -139,6 +144,22 @@ fn running_node_leaves_the_backup_that_replaces_its_directory_unchanged() {
             try_write(it, 2);
             it.exit_reason(member).is_some()
         });
-        assert!(read_files() == backup, "member {member}");
+        assert!(read_files() == backup, "{directory} of member {member}");
+    }
+}
+
+#[test]
+fn leader_with_unknown_records_withdraws_until_it_restarts() {
+    for setup in setups() {
+        let fixture = &mut start_ledger(1, setup, "");
+        let content = fixture.disk(1).read(segment(0).as_ref()).unwrap().repeat(2);
+        replace_segment(fixture, &content);
+        fixture.wait_until("a write", |it| try_write(it, 1));
+        fixture.run_for_secs(30);
+        assert_ne!(leader(fixture), Some(1));
+        fixture.stop_node(1);
+        assert_eq!(fixture.disk(1).read(segment(0).as_ref()).unwrap(), content);
+        recover(fixture);
+        fixture.wait_until("the copy", |it| stored(it, 1) == [0, 1]);
     }
 }

@@ -74,7 +74,9 @@ fn sequence_error(error: &SequenceError) -> ErrorCode {
 
 pub(crate) fn log_error(error: &LogError) -> ErrorCode {
     match error {
-        LogError::Storage { .. } | LogError::Closed => ErrorCode::KafkaStorageError,
+        LogError::Storage { .. } | LogError::Closed | LogError::Frozen(_) => {
+            ErrorCode::KafkaStorageError
+        }
         // All clients retry this error. By then the disk may have space again, or another broker
         // may be the leader.
         LogError::DiskFull { .. } | LogError::TooManyOpenFiles { .. } => {

@@ -4,6 +4,7 @@
 use std::collections::{BTreeSet, VecDeque};
 use std::sync::Arc;
 
+use partition_log::LogError;
 use protocol::ErrorCode;
 use replica_core::ReplicaEffects;
 
@@ -126,6 +127,7 @@ impl Replicas {
                     );
                 }
             }
+            Some(Err(LogError::Frozen(frozen))) => return hosted.disk_flags.note_frozen(&frozen),
             Some(Err(error)) => {
                 // An operator may still be removing files.
                 if error.is_disk_failure() && !error.is_missing_file() {

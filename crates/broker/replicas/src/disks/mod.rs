@@ -8,6 +8,7 @@ pub mod directories;
 pub(crate) mod file_descriptors;
 mod file_sweep;
 pub(crate) mod free_space;
+mod frozen_logs;
 pub mod full_disks;
 pub(crate) mod hung_disks;
 pub mod jobs;

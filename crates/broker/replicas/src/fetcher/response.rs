@@ -253,7 +253,8 @@ impl Replicas {
                 }
             }
             FetchOutcome::Failed(error) => {
-                if cx.effects.note_disk_failure(hosted, &error) {
+                // A frozen replica stays hosted, so it must pause.
+                if cx.effects.note_disk_failure(hosted, &error) && !hosted.disk_flags.is_frozen() {
                     return;
                 }
                 if matches!(

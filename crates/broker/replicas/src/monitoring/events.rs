@@ -54,6 +54,7 @@ impl Explanations {
         let cause = match reason {
             LeadershipBlock::ClosedListener => Cause::ListenerClosed,
             LeadershipBlock::Corrupt => Cause::CorruptLog,
+            LeadershipBlock::Frozen => Cause::FilesReplaced,
             LeadershipBlock::FullDisk => Cause::DiskFull,
             LeadershipBlock::Incomplete => Cause::IncompleteLog,
             LeadershipBlock::NoFileDescriptors => Cause::NoFileDescriptors,

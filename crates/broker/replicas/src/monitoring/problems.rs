@@ -6,6 +6,7 @@ use std::ops::Range;
 
 use metadata::{Image, Topic};
 use metrics::{Exposition, metric};
+use partition_log::FrozenLog;
 use types::{BrokerId, Offset, PartitionIndex};
 
 use crate::Replicas;
@@ -178,7 +179,11 @@ impl Replicas {
         } else if state.log.has_older_segment() {
             problems.push(ReplicaProblem::OlderSegment);
         }
-        if let (Some(error), Some(_)) = (&state.append_error, state.replica.leader()) {
+        if hosted.disk_flags.is_frozen() {
+            problems.push(ReplicaProblem::RejectsWrites(
+                FrozenLog(state.log.path()).to_string(),
+            ));
+        } else if let (Some(error), Some(_)) = (&state.append_error, state.replica.leader()) {
             problems.push(ReplicaProblem::RejectsWrites(error.clone()));
         }
         problems

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use metadata::{Delta, Image, PartitionChange, PartitionRegistration, RemovalCause};
 use partition_log::Disposal;
-use partition_log::LogDirectory;
+use partition_log::{LogDirectory, LogError};
 use replica_core::{Assignment, Impairment, LeaderRecovery};
 use types::{LeaderEpoch, PartitionIndex, Timestamp, TopicId, TopicPartition};
 
@@ -205,6 +205,7 @@ impl Replicas {
         match applied {
             Ok(true) => self.start_remote_recovery(cx, &hosted),
             Ok(false) => {}
+            Err(LogError::Frozen(frozen)) => hosted.disk_flags.note_frozen(&frozen),
             Err(error) => {
                 let failure = (hosted.directory(), error.to_string());
                 cx.effects.failed_directories.push(failure);

@@ -146,17 +146,19 @@ impl Replicas {
     ) -> Result<(), LogError> {
         let topic = log.topic_id().unwrap_or_default();
         let elections = self.losses.elections(topic, log.partition().partition);
-        // No leader can confirm records that this log has never read.
-        let has_unknown_records = log.has_unknown_records()?;
-        let is_pinned = disposal == Disposal::Keep || has_unknown_records;
+        let is_pinned = disposal == Disposal::Keep;
         log.record_removal();
+        // No leader can confirm records that this log has never read.
+        if log.check_not_frozen().is_err() || log.has_unknown_bytes()? {
+            return log.mark_stray(now.wall);
+        }
         // Even without records, a pinned log may be the only one that knows the next offset.
         let start = if is_pinned {
             Offset::ZERO
         } else {
             log.log_start_offset()
         };
-        if start == log.log_end_offset() && !has_unknown_records {
+        if start == log.log_end_offset() {
             return log.delete_empty();
         }
         let offsets = log.log_start_offset()..log.log_end_offset();

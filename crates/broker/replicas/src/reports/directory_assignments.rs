@@ -43,6 +43,8 @@ pub(crate) enum LeadershipBlock {
     FullDisk,
     /// The log is being copied from the leader again.
     Incomplete,
+    /// An operator has put files into the open log.
+    Frozen,
     /// The broker cannot open the files that an append needs.
     NoFileDescriptors,
     /// The disk cannot keep up with the writes.

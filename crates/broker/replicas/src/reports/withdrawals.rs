@@ -13,7 +13,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use metadata::{Image, PartitionRegistration};
-use partition_log::LogError;
+use partition_log::{FrozenLog, LogError};
 use types::Instant;
 
 use crate::Replicas;
@@ -29,6 +29,7 @@ pub(crate) struct DiskFlags {
     pub(crate) appends: AppendCounter,
     disk_full: AtomicBool,
     descriptor_shortage: AtomicBool,
+    frozen: AtomicBool,
     defers_truncation: AtomicBool,
 }
 
@@ -51,6 +52,16 @@ impl DiskFlags {
     /// Returns whether an append has failed for lack of disk space since the previous call.
     pub(crate) fn take_disk_full_flag(&self) -> bool {
         self.disk_full.swap(false, Ordering::Relaxed)
+    }
+
+    pub(crate) fn note_frozen(&self, frozen: &FrozenLog) {
+        if !self.frozen.swap(true, Ordering::Relaxed) {
+            tracing::error!(name: "a log is frozen", "{frozen}");
+        }
+    }
+
+    pub(crate) fn is_frozen(&self) -> bool {
+        self.frozen.load(Ordering::Relaxed)
     }
 
     /// Returns whether a truncation should wait, because its flush would block a request thread.

@@ -89,8 +89,13 @@ impl Effects {
     }
 
     /// Returns whether `error` is a disk failure. If so, queues the partition's log directory to be
-    /// taken offline. A missing file affects only the partition.
+    /// taken offline. A missing file affects only the partition, and so does a frozen log, which
+    /// counts as a failure.
     pub fn note_disk_failure(&mut self, partition: &HostedPartition, error: &LogError) -> bool {
+        if let LogError::Frozen(frozen) = error {
+            partition.disk_flags.note_frozen(frozen);
+            return true;
+        }
         if error.is_missing_file() {
             self.check_files(partition);
             return false;

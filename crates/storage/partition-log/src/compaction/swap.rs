@@ -306,6 +306,8 @@ impl PartitionLog {
             "compaction replaces the active segment of {}",
             self.files.partition
         );
+        let indexes = first..first + replaced.len();
+        self.protect_segments(indexes.clone())?;
         self.remove_segment_list()?;
         // From here on, the superseded records are permanently removed.
         self.cleaned_end = self.cleaned_end.max(state.stats.cleaned_end);
@@ -319,7 +321,6 @@ impl PartitionLog {
         } = *copying;
         state.stats.bytes_before += replaced.iter().map(|source| source.size).sum::<u64>();
         state.stats.bytes_after += output.segment.size;
-        let indexes = first..first + replaced.len();
         self.segments.splice(indexes, [output.segment]);
         self.position_cache.clear();
         self.replacement_count += 1;

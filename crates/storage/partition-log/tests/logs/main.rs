@@ -12,6 +12,7 @@ mod corrupt_epochs;
 mod derived_state;
 mod directory;
 mod flush;
+mod freezing;
 mod kafka;
 mod kafka_compaction;
 mod lost_files;

@@ -433,7 +433,8 @@ fn roll_keeps_a_segment_that_was_put_back() {
         .write_atomically(&path, batch(0, &["a"], 0).bytes())
         .unwrap();
     let error = fixture.try_append(0, &["b"]).unwrap_err();
-    assert!(error.to_string().contains("restart the broker"), "{error}");
-    fixture.restart_clean();
+    assert!(error.to_string().contains("restart it"), "{error}");
+    fixture.crash_process();
+    fixture.open();
     assert_eq!(fixture.values(), [(0, "a".to_owned())]);
 }

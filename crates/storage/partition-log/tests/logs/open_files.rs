@@ -32,8 +32,8 @@ fn descriptor_exhaustion_is_not_disk_failure() {
         at_least_one: true,
     };
     let read = fixture.log().read(&at(0)).unwrap();
-    // The read result still holds the first segment open.
-    fixture.disk.limit_descriptors(1);
+    // `meta.properties` is open, and the read result still holds the first segment.
+    fixture.disk.limit_descriptors(2);
     let error = fixture.log().read(&at(60)).unwrap_err();
     assert!(
         matches!(error, LogError::TooManyOpenFiles { .. }),

@@ -2,7 +2,8 @@
 //!
 //! The controller has the result of all committed records in memory, and the log has the others.
 //! If the same command has run on all voters, these are the last copies. Until they are
-//! written, the member therefore does not lead, fetch or exit.
+//! written, the member therefore does not lead, fetch or exit. If another copy has replaced the
+//! whole directory, the member exits instead, so that the next start uses that copy.
 
 use std::time::Duration;
 
@@ -21,8 +22,16 @@ const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 impl MetadataLog {
     pub(crate) fn has_lost_files(&self) -> bool {
         self.has_lost_segments
+            || self.is_replaced()
             || self.log.segment_check(..).finds_loss().unwrap_or(false)
             || self.checkpoints.is_latest_lost(&*self.disk)
+    }
+
+    /// Returns whether another copy, such as a backup, has replaced the directory.
+    fn is_replaced(&self) -> bool {
+        self.copy_id
+            .zip(self.log.copy_id())
+            .is_some_and(|(own, found)| !own.is_same_file(found))
     }
 
     /// Returns whether a snapshot that ends at `offset` and the unreported batches make up the log.
@@ -43,7 +52,9 @@ impl MetadataLog {
     ) -> Result<(), LogError> {
         let failed = |error| LogError::storage("writing a snapshot of the metadata", error);
         self.has_lost_segments |= self.log.segment_check(..).finds_loss().unwrap_or(false);
-        self.log.isolate_missing_files(now)?;
+        let isolated = self.log.isolate_missing_files(now);
+        self.copy_id = self.log.copy_id();
+        isolated?;
         self.snapshot_is_corrupt = snapshot.offset > Offset::ZERO;
         if self.snapshot_is_corrupt
             && let Some(commit) = self
@@ -114,6 +125,9 @@ impl Embedded {
             ..last
         };
         self.is_rewrite_pending = false;
+        if self.log.is_replaced() {
+            return self.fail(&self.log.log.freeze(), effects);
+        }
         // Only a bootstrap and the copy from ZooKeeper are transactions, and both can be repeated.
         if image.open_transaction().is_some() || !self.log.continues_at(snapshot.offset) {
             return;
@@ -127,6 +141,7 @@ impl Embedded {
             &mut image.records(),
             now,
         ) {
+            Err(error @ LogError::Frozen(_)) => Err(error),
             Err(error) if !error.is_disk_failure() => {
                 tracing::error!(
                     "{error}. This controller has its metadata only in memory, and does not lead \

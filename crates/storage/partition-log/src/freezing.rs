@@ -1,0 +1,123 @@
+//! Protects the records that an operator puts into the directory of an open log.
+//!
+//! They may be the only copy, and the state in memory does not describe them. The log looks for
+//! them before it deletes or replaces a segment. If it finds any, it *freezes*: every access to its
+//! files fails until the next start, which reads them.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+
+use environment::FileId;
+use types::{LeaderEpoch, Offset};
+
+use crate::error::{FrozenLog, LogError};
+use crate::log::PartitionLog;
+use crate::names::{FileKind, PARTITION_METADATA, file_name, parse_file_name};
+use crate::readable_batches::ReadableBatches;
+
+/// Returns the base offset and the length of each segment among the files with these `sizes`.
+fn segment_files(sizes: &BTreeMap<String, u64>) -> impl Iterator<Item = (Offset, u64)> {
+    sizes
+        .iter()
+        .filter_map(|(name, len)| match parse_file_name(name)? {
+            (base, FileKind::Log) => Some((base, *len)),
+            _ => None,
+        })
+}
+
+impl PartitionLog {
+    /// Freezes the log, and returns the error that its operations fail with from now on.
+    pub fn freeze(&self) -> LogError {
+        self.files.environment.file_cache.guards.freeze(self.path());
+        self.release_files();
+        FrozenLog(self.path()).into()
+    }
+
+    pub fn check_not_frozen(&self) -> Result<(), FrozenLog> {
+        self.files
+            .environment
+            .file_cache
+            .guards
+            .check_not_frozen(&self.path())
+    }
+
+    /// Returns an ID that changes if another copy replaces the log's directory (blocking).
+    /// Returns `None` if its files are missing or empty.
+    #[must_use]
+    pub fn copy_id(&self) -> Option<FileId> {
+        let (disk, path) = (self.files.disk(), self.files.path(PARTITION_METADATA));
+        disk.file_len(&path).ok().filter(|it| *it > 0)?;
+        disk.file_id(&path).ok()
+    }
+
+    /// Returns whether any segment file has bytes that are not part of the log (blocking).
+    pub fn has_unknown_bytes(&self) -> Result<bool, LogError> {
+        let is_unknown = |(base, len)| len > self.segment_at(base).map_or(0, |(_, it)| it.size);
+        Ok(self.exists && segment_files(&self.files.sizes_on_disk()?).any(is_unknown))
+    }
+
+    /// Freezes the log if one of the files with these `sizes` has unknown records (blocking).
+    pub(crate) fn protect_files(&self, sizes: &BTreeMap<String, u64>) -> Result<(), LogError> {
+        self.check_not_frozen()?;
+        segment_files(sizes).try_for_each(|(base, len)| self.protect_file(base, len))
+    }
+
+    /// Like [`Self::protect_files`], but lists the directory only if one of the segments with these
+    /// indexes has an unexpected length.
+    pub(crate) fn protect_segments(&self, indexes: Range<usize>) -> Result<(), LogError> {
+        self.check_not_frozen()?;
+        let is_unchanged = self.segments[indexes].iter().all(|it| {
+            let path = self.files.path(&file_name(it.base, FileKind::Log));
+            self.files
+                .disk()
+                .file_len(&path)
+                .is_ok_and(|len| len == it.size)
+        });
+        // A log without segments has no length to compare.
+        if !self.exists || is_unchanged && !self.segments.is_empty() {
+            return Ok(());
+        }
+        self.protect_files(&self.files.sizes_on_disk()?)
+    }
+
+    pub(crate) fn protect_active_segment(&self) -> Result<(), LogError> {
+        self.protect_segments(self.segments.len().saturating_sub(1)..self.segments.len())
+    }
+
+    /// Returns whether the leader epoch of the last batch that was `found` contradicts this log.
+    fn is_other_branch(&self, found: &ReadableBatches) -> Result<bool, LogError> {
+        let epochs = match &self.epochs {
+            Some(epochs) => (**epochs).clone(),
+            None => self.read_epoch_checkpoint()?.unwrap_or_default(),
+        };
+        let differs = |epoch: Option<LeaderEpoch>, end: Offset| {
+            epoch
+                .zip(epochs.epoch_for_offset(Offset(end.0 - 1)))
+                .is_some_and(|(a, b)| a != b)
+        };
+        // The checkpoint may have been replaced together with the segment.
+        Ok(differs(found.epoch, found.end) || differs(self.known_last_epoch(), self.log_end))
+    }
+
+    fn protect_file(&self, base: Offset, len: u64) -> Result<(), LogError> {
+        let is_unknown = match self.segment_at(base) {
+            // The log never touches the files before its first segment.
+            None => len > 0 && self.segments.first().is_none_or(|it| it.base < base),
+            Some((_, segment)) if len == segment.size => false,
+            Some((index, segment)) => {
+                let found = self.readable_batches_within(base, len, Offset::MAX)?;
+                // An older version of a compacted segment is longer, and so is one under repair.
+                let may_be_longer =
+                    base < self.cleaned_end() || self.next_corrupt_range(base, 0).is_some();
+                found.end > self.segment_end(index)
+                    || found.bytes > segment.size && !may_be_longer
+                    || self.is_other_branch(&found)?
+            }
+        };
+        if is_unknown {
+            Err(self.freeze())
+        } else {
+            Ok(())
+        }
+    }
+}

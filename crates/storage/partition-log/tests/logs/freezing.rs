@@ -1,0 +1,121 @@
+//! An operator puts the segments of the original log into the directory of its substitute.
+
+use std::path::PathBuf;
+
+use environment::Disk as _;
+use partition_log::{ExpectedLog, LogError, PartitionLog};
+use types::{Now, Offset};
+
+use crate::support::scrubbing::segment_bases;
+use crate::support::*;
+
+/// Copies the segments of a longer log, except for the first `skipped`, and returns them.
+fn return_original(fixture: &Fixture, skipped: usize) -> Vec<(PathBuf, Vec<u8>)> {
+    let mut original = Fixture::new(small_config());
+    fill(&mut original, 100);
+    let paths = segment_bases(&original)
+        .into_iter()
+        .skip(skipped)
+        .map(|it| segment_path(it, "log"));
+    let files = Vec::from_iter(paths.map(|it| (it.clone(), original.disk.content(&it))));
+    for (path, content) in &files {
+        fixture.disk.write_atomically(path, content).unwrap();
+    }
+    files
+}
+
+/// Appends a record that needs a segment of its own.
+fn append_large_record(fixture: &mut Fixture) {
+    fixture.append(
+        5,
+        &[&"x".repeat(small_config().segment_bytes as usize - 100)],
+    );
+}
+
+#[test]
+fn no_operation_changes_the_returned_segments() {
+    type Operation = fn(&mut PartitionLog, Now) -> Result<(), LogError>;
+    let operations: [Operation; 5] = [
+        |log, now| log.isolate_missing_files(now).map(drop),
+        |log, now| log.advance_log_start(Offset(5), now),
+        |log, now| log.truncate_to(Offset(2), now),
+        |log, now| log.truncate_fully_and_start_at(Offset(9), now),
+        |log, _| log.close_clean(),
+    ];
+    for (index, operation) in operations.into_iter().enumerate() {
+        let mut fixture = Fixture::new(small_config());
+        fill(&mut fixture, 2);
+        append_large_record(&mut fixture);
+        fixture.disk.remove_file(&segment_path(4, "log")).unwrap();
+        let (files, now) = (return_original(&fixture, 0), fixture.now);
+        let result = operation(fixture.log(), now);
+        assert!(
+            matches!(result, Err(LogError::Frozen(_))),
+            "{index}: {result:?}"
+        );
+        assert!(fixture.try_append(0, &["a"]).is_err(), "{index}");
+        assert!(
+            files
+                .iter()
+                .all(|(path, content)| fixture.disk.content(path) == *content),
+            "{index}"
+        );
+    }
+}
+
+#[test]
+fn first_append_notices_a_log_without_its_first_segment() {
+    let mut fixture = Fixture::new(small_config());
+    fixture.log().ensure_directory().unwrap();
+    return_original(&fixture, 1);
+    assert!(matches!(
+        fixture.try_append(0, &["a"]),
+        Err(LogError::Frozen(_))
+    ));
+}
+
+#[test]
+fn segments_that_return_after_a_clean_stop_do_not_expire() {
+    let mut fixture = Fixture::new(small_config());
+    fill(&mut fixture, 2);
+    append_large_record(&mut fixture);
+    fixture.close_clean();
+    return_original(&fixture, 0);
+    let directory = fixture.open_directory();
+    let expected = ExpectedLog {
+        stray_percent_max: 100,
+        ..ExpectedLog::default()
+    };
+    directory
+        .open_log(&partition(), expected, fixture.config.clone(), fixture.now)
+        .unwrap();
+    let strays = directory.handle().strays(|_| true);
+    assert!(
+        !strays.is_empty() && strays.iter().all(|it| !it.expires),
+        "{strays:?}"
+    );
+}
+
+#[test]
+fn shorter_segment_of_another_branch_is_not_repaired() {
+    for is_unloaded in [false, true] {
+        let [mut original, mut fixture] = [(); 2].map(|()| Fixture::new(small_config()));
+        original.append(0, &["a"]);
+        original.close_clean();
+        fixture.append(5, &["b", "c"]);
+        if is_unloaded {
+            fixture.log().release_memory().unwrap();
+        }
+        for path in [
+            segment_path(0, "log"),
+            log_path().join("leader-epoch-checkpoint"),
+        ] {
+            fixture
+                .disk
+                .write_atomically(&path, &original.disk.content(&path))
+                .unwrap();
+        }
+        let result = fixture.log().isolate_missing_files(original.now);
+        assert!(matches!(result, Err(LogError::Frozen(_))), "{result:?}");
+    }
+}
