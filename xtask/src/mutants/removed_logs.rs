@@ -388,8 +388,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "lost state: a controller overwrites a restored log",
             edits: &[edit(
                 "controller/metadata-store/src/embedded/log/lost_files.rs",
-                "!own.is_same_file(found)",
-                "!own.is_same_file(found) && !MUTATED",
+                "self.log.has_other_copy(it)",
+                "self.log.has_other_copy(it) && !MUTATED",
             )],
         }],
         Finder::Test {
@@ -438,6 +438,62 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         Finder::Test {
             target: "logs",
             name: "another_branch_is_not",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "lost state: a repair freezes its own log",
+            edits: &[edit(
+                "storage/partition-log/src/file_checks.rs",
+                "match self.must_roll",
+                "match self.must_roll && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "logs",
+            name: "append_during_a_repair_does",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "lost state: a returned log before the first segment is ignored",
+            edits: &[edit(
+                "storage/partition-log/src/freezing.rs",
+                "|_| is_complete",
+                "|_| is_complete || MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "logs",
+            name: "earlier_segments_freeze",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "lost state: the sweep accepts a longer idle segment",
+            edits: &[edit(
+                "storage/partition-log/src/file_checks.rs",
+                "&& is_idle",
+                "&& is_idle && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "idle_replica_with_unknown",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "lost state: a replaced log confirms a removal",
+            edits: &[edit(
+                "broker/replicas/src/disks/missing_files.rs",
+                "if let Err(error) = log.protect",
+                "if !MUTATED && let Err(error) = log.protect",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "idle_replica_with_unknown",
         },
     ),
 ];

@@ -218,6 +218,7 @@ impl PartitionLog {
         }
         self.ensure_directory()?;
         self.ensure_writer()?;
+        self.remove_torn_write()?;
         self.check_active_file(0, now.instant)?;
         self.producers()?;
         self.epochs().map(drop)
@@ -329,15 +330,28 @@ impl PartitionLog {
                 self.files.environment.record_rejected_append(bytes as u64);
             }
             if !error.is_disk_failure() {
-                // Remove the partial write, so that it cannot be mistaken for a batch.
-                truncate_file(&*file, size)
-                    .context(|| format!("truncating {}", self.segment_name(index)))?;
-                self.check_for_hole();
-                self.writer = Some(AppendState::default());
+                self.torn_segment = Some(base);
+                self.remove_torn_write()?;
             }
             return Err(error);
         }
         self.check_active_file(bytes as u64, now.instant)
+    }
+
+    /// Removes what a failed write has left, so that it cannot be mistaken for a batch. On a full
+    /// copy-on-write file system, even that can fail.
+    fn remove_torn_write(&mut self) -> Result<(), LogError> {
+        if let Some((index, segment)) = self.torn_segment.and_then(|it| self.segment_at(it)) {
+            truncate_file(
+                &*self.files.open(segment.base, FileKind::Log)?,
+                segment.size,
+            )
+            .context(|| format!("truncating {}", self.segment_name(index)))?;
+            self.check_for_hole();
+            self.writer = Some(AppendState::default());
+        }
+        self.torn_segment = None;
+        Ok(())
     }
 
     /// Updates the indexes, leader epochs and producer state for batches that were just written.

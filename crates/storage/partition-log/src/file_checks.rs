@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 use std::io;
-use std::ops::{RangeBounds, RangeInclusive};
+use std::ops::{Range, RangeBounds, RangeInclusive};
 use std::time::Duration;
 
 use environment::File;
@@ -80,6 +80,25 @@ impl PartitionLog {
         }
     }
 
+    /// Like [`Self::segment_check`], but the active segment of an idle log must not be longer
+    /// either. In a busy log, the appends notice that.
+    #[must_use]
+    pub fn periodic_check(&self, indexes: Range<usize>, now: Instant) -> SegmentCheck {
+        let mut check = self.segment_check(indexes);
+        let is_idle = self
+            .writer
+            .as_ref()
+            .is_none_or(|it| it.next_file_check + CHECK_INTERVAL <= now);
+        if let Some((base, sizes, _)) = check.segments.last_mut()
+            && *base == self.active_segment_base()
+            && is_idle
+            && !self.must_roll
+        {
+            *sizes = *sizes.start()..=*sizes.start();
+        }
+        check
+    }
+
     /// If a check is due, fails unless the active segment's file has the segment's size plus the
     /// `written` bytes. A check consists of one call before a write and one after it, because only
     /// the second reveals a copy of the same size.
@@ -116,7 +135,7 @@ impl PartitionLog {
         }
     }
 
-    /// Closes the active segment's file, and returns the error for its unexpected length.
+    /// Closes the active segment's file, and fails unless its unexpected length is harmless.
     fn reject_active_file(
         &mut self,
         found: io::Result<u64>,
@@ -136,7 +155,11 @@ impl PartitionLog {
         if found < expected {
             return Err(io::Error::new(io::ErrorKind::UnexpectedEof, reason)).context(checking);
         }
-        Err(self.freeze())
+        match self.must_roll {
+            // The append does not write to this file, which a repair may be extending.
+            true => self.protect_active_segment(),
+            false => Err(self.freeze()),
+        }
     }
 
     /// Fails like a shortened file if a compacted segment was replaced by a longer, and so older,

@@ -7,12 +7,11 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-use environment::FileId;
 use types::{LeaderEpoch, Offset};
 
 use crate::error::{FrozenLog, LogError};
 use crate::log::PartitionLog;
-use crate::names::{FileKind, PARTITION_METADATA, file_name, parse_file_name};
+use crate::names::{FileKind, file_name, parse_file_name};
 use crate::readable_batches::ReadableBatches;
 
 /// Returns the base offset and the length of each segment among the files with these `sizes`.
@@ -41,15 +40,6 @@ impl PartitionLog {
             .check_not_frozen(&self.path())
     }
 
-    /// Returns an ID that changes if another copy replaces the log's directory (blocking).
-    /// Returns `None` if its files are missing or empty.
-    #[must_use]
-    pub fn copy_id(&self) -> Option<FileId> {
-        let (disk, path) = (self.files.disk(), self.files.path(PARTITION_METADATA));
-        disk.file_len(&path).ok().filter(|it| *it > 0)?;
-        disk.file_id(&path).ok()
-    }
-
     /// Returns whether any segment file has bytes that are not part of the log (blocking).
     pub fn has_unknown_bytes(&self) -> Result<bool, LogError> {
         let is_unknown = |(base, len)| len > self.segment_at(base).map_or(0, |(_, it)| it.size);
@@ -59,7 +49,19 @@ impl PartitionLog {
     /// Freezes the log if one of the files with these `sizes` has unknown records (blocking).
     pub(crate) fn protect_files(&self, sizes: &BTreeMap<String, u64>) -> Result<(), LogError> {
         self.check_not_frozen()?;
-        segment_files(sizes).try_for_each(|(base, len)| self.protect_file(base, len))
+        let is_complete = self
+            .segments
+            .iter()
+            .all(|it| sizes.get(&file_name(it.base, FileKind::Log)) >= Some(&it.size));
+        // Deleted segments may be put back next to the log's own, because it never touches them.
+        let start = self
+            .segments
+            .first()
+            .filter(|_| is_complete)
+            .map_or(Offset::ZERO, |it| it.base);
+        segment_files(sizes)
+            .filter(|(base, _)| *base >= start)
+            .try_for_each(|(base, len)| self.protect_file(base, len))
     }
 
     /// Like [`Self::protect_files`], but lists the directory only if one of the segments with these
@@ -80,7 +82,8 @@ impl PartitionLog {
         self.protect_files(&self.files.sizes_on_disk()?)
     }
 
-    pub(crate) fn protect_active_segment(&self) -> Result<(), LogError> {
+    /// Freezes the log if its active segment has changed, and it has unknown records (blocking).
+    pub fn protect_active_segment(&self) -> Result<(), LogError> {
         self.protect_segments(self.segments.len().saturating_sub(1)..self.segments.len())
     }
 
@@ -101,17 +104,13 @@ impl PartitionLog {
 
     fn protect_file(&self, base: Offset, len: u64) -> Result<(), LogError> {
         let is_unknown = match self.segment_at(base) {
-            // The log never touches the files before its first segment.
-            None => len > 0 && self.segments.first().is_none_or(|it| it.base < base),
-            Some((_, segment)) if len == segment.size => false,
-            Some((index, segment)) => {
+            None => len > 0,
+            Some((_, segment)) if len == segment.size || self.torn_segment == Some(base) => false,
+            Some((index, _)) => {
                 let found = self.readable_batches_within(base, len, Offset::MAX)?;
-                // An older version of a compacted segment is longer, and so is one under repair.
-                let may_be_longer =
-                    base < self.cleaned_end() || self.next_corrupt_range(base, 0).is_some();
-                found.end > self.segment_end(index)
-                    || found.bytes > segment.size && !may_be_longer
-                    || self.is_other_branch(&found)?
+                // The length proves nothing: an older version of a compacted segment is longer, and
+                // so is a segment under repair.
+                found.end > self.segment_end(index) || self.is_other_branch(&found)?
             }
         };
         if is_unknown {

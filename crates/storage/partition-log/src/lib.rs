@@ -24,6 +24,7 @@ mod batch_crc;
 mod close;
 mod compaction;
 mod config;
+mod copy_identity;
 mod corruption;
 mod creation;
 mod deletion;
@@ -81,6 +82,7 @@ mod unread;
 pub use append::{AppendInfo, LeaderBatch};
 pub use compaction::{CleanableRange, Cleaning, CleaningOptions, CleaningProgress, CleaningStats};
 pub use config::LogConfig;
+pub use copy_identity::CopyIdentity;
 pub use deletion::{Deletion, DeletionCause};
 pub use directory::strays::{Disposal, PendingRemoval, Stray, StrayReason, StrayTail, TailCause};
 pub use directory::{

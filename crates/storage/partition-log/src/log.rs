@@ -193,6 +193,8 @@ pub struct PartitionLog {
     /// again.
     pub(crate) previous_segments: Vec<Offset>,
     pub(crate) lost_files: LostFiles,
+    /// The segment whose file still ends with a part of a failed write.
+    pub(crate) torn_segment: Option<Offset>,
     /// The segments and positions at which [`Self::check_for_hole`] has found zeros.
     pub(crate) holes: Vec<(Offset, u64)>,
     pub(crate) has_older_segment: bool,
@@ -483,6 +485,7 @@ impl PartitionLog {
             is_incomplete: false,
             previous_segments: Vec::new(),
             lost_files: LostFiles::None,
+            torn_segment: None,
             holes: Vec::new(),
             has_older_segment: false,
             is_rebuilt: false,

@@ -163,3 +163,25 @@ fn leader_with_unknown_records_withdraws_until_it_restarts() {
         fixture.wait_until("the copy", |it| stored(it, 1) == [0, 1]);
     }
 }
+
+#[test]
+fn idle_replica_with_unknown_records_neither_leads_nor_confirms_a_removal() {
+    let other = &mut start_ledger(1, setups().next().unwrap(), "");
+    write(other, 1);
+    let content = other.disk(1).read(segment(0).as_ref()).unwrap();
+    for is_reassigned in [false, true] {
+        let fixture = &mut start_ledger(1, setups().next().unwrap(), SHORT_RETENTION);
+        fixture
+            .disk(1)
+            .write_atomically(segment(0).as_ref(), &content)
+            .unwrap();
+        if is_reassigned {
+            fixture.reassign(TOPIC, &[2]);
+        }
+        fixture.run_for_secs(70);
+        match is_reassigned {
+            true => assert_eq!(set_aside(fixture, 2), [0]),
+            false => assert_ne!(leader(fixture), Some(1)),
+        }
+    }
+}

@@ -77,7 +77,7 @@ impl Replicas {
                 checks
                     .entry(index)
                     .or_default()
-                    .push((key, state.log.segment_check(segments)));
+                    .push((key, state.log.periodic_check(segments, cx.now.instant)));
             }
             if state.log.check_for_hole() {
                 cx.effects.corrupt_replicas.push(Arc::clone(&hosted));

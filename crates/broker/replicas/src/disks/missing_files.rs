@@ -68,6 +68,10 @@ impl Replicas {
                 .lock_unless_stalled()
                 .ok_or(ErrorCode::OffsetNotAvailable)?
                 .log;
+            if let Err(error) = log.protect_active_segment() {
+                cx.effects.note_disk_failure(hosted, &error);
+                return Err(ErrorCode::OffsetNotAvailable);
+            }
             let has_remote_part = log.log_start_offset() < log.local_start_offset();
             (log.segment_check(..), log.is_suspect(), has_remote_part)
         };

@@ -6,7 +6,7 @@ use environment::Disk as _;
 use partition_log::{ExpectedLog, LogError, PartitionLog};
 use types::{Now, Offset};
 
-use crate::support::scrubbing::segment_bases;
+use crate::support::scrubbing::{read_batches, segment_bases};
 use crate::support::*;
 
 /// Copies the segments of a longer log, except for the first `skipped`, and returns them.
@@ -118,4 +118,40 @@ fn shorter_segment_of_another_branch_is_not_repaired() {
         let result = fixture.log().isolate_missing_files(original.now);
         assert!(matches!(result, Err(LogError::Frozen(_))), "{result:?}");
     }
+}
+
+#[test]
+fn append_during_a_repair_does_not_freeze_the_log() {
+    let (mut fixture, path) = (Fixture::new(small_config()), segment_path(0, "log"));
+    fill(&mut fixture, 3);
+    let batches = read_batches(&mut fixture, Offset(4), Offset(6));
+    fixture.close_clean();
+    let content = fixture.disk.content(&path);
+    fixture.disk.set_content(
+        &path,
+        content[..content.len() - batches[0].bytes().len()].to_vec(),
+    );
+    fixture.open();
+    let repair = fixture.log().repair(Offset(4), &batches).unwrap();
+    fixture.append(0, &["a"]);
+    assert!(fixture.log().finish_repair(&repair).unwrap());
+    assert_eq!(fixture.values().len(), 7);
+}
+
+#[test]
+fn earlier_segments_freeze_the_log_only_if_they_replace_its_own() {
+    let mut fixture = Fixture::new(small_config());
+    let now = fixture.now;
+    fixture
+        .log()
+        .truncate_fully_and_start_at(Offset(900), now)
+        .unwrap();
+    fill(&mut fixture, 1);
+    return_original(&fixture, 0);
+    fixture.log().isolate_missing_files(now).unwrap();
+    fixture.disk.remove_file(&segment_path(900, "log")).unwrap();
+    assert!(matches!(
+        fixture.log().close_clean(),
+        Err(LogError::Frozen(_))
+    ));
 }

@@ -29,9 +29,9 @@ impl MetadataLog {
 
     /// Returns whether another copy, such as a backup, has replaced the directory.
     fn is_replaced(&self) -> bool {
-        self.copy_id
-            .zip(self.log.copy_id())
-            .is_some_and(|(own, found)| !own.is_same_file(found))
+        self.own_copy
+            .as_ref()
+            .is_some_and(|it| self.log.has_other_copy(it))
     }
 
     /// Returns whether a snapshot that ends at `offset` and the unreported batches make up the log.
@@ -53,7 +53,7 @@ impl MetadataLog {
         let failed = |error| LogError::storage("writing a snapshot of the metadata", error);
         self.has_lost_segments |= self.log.segment_check(..).finds_loss().unwrap_or(false);
         let isolated = self.log.isolate_missing_files(now);
-        self.copy_id = self.log.copy_id();
+        self.own_copy = self.log.copy_identity();
         isolated?;
         self.snapshot_is_corrupt = snapshot.offset > Offset::ZERO;
         if self.snapshot_is_corrupt
