@@ -387,9 +387,9 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         &[Mutant {
             name: "lost state: a controller overwrites a restored log",
             edits: &[edit(
-                "controller/metadata-store/src/embedded/log/lost_files.rs",
-                "self.log.has_other_copy(it)",
-                "self.log.has_other_copy(it) && !MUTATED",
+                "storage/partition-log/src/copy_identity.rs",
+                "|it| it > 0",
+                "|it| it > 0 && !MUTATED",
             )],
         }],
         Finder::Test {
@@ -489,6 +489,34 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
                 "broker/replicas/src/disks/missing_files.rs",
                 "if let Err(error) = log.protect",
                 "if !MUTATED && let Err(error) = log.protect",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "idle_replica_with_unknown",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "lost state: a log appends to another copy of its directory",
+            edits: &[edit(
+                "storage/partition-log/src/freezing.rs",
+                "if own.is_replaced",
+                "if !MUTATED && own.is_replaced",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "same_lengths_is_not",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "lost state: a frozen replica keeps fetching",
+            edits: &[edit(
+                "broker/replicas/src/partitions/follow.rs",
+                "if !self.disk_flags.is_frozen()",
+                "if MUTATED || !self.disk_flags.is_frozen()",
             )],
         }],
         Finder::Test {

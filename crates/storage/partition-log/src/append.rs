@@ -342,11 +342,10 @@ impl PartitionLog {
     /// copy-on-write file system, even that can fail.
     fn remove_torn_write(&mut self) -> Result<(), LogError> {
         if let Some((index, segment)) = self.torn_segment.and_then(|it| self.segment_at(it)) {
-            truncate_file(
-                &*self.files.open(segment.base, FileKind::Log)?,
-                segment.size,
-            )
-            .context(|| format!("truncating {}", self.segment_name(index)))?;
+            self.protect_directory()?;
+            let file = self.files.open(segment.base, FileKind::Log)?;
+            truncate_file(&*file, segment.size)
+                .context(|| format!("truncating {}", self.segment_name(index)))?;
             self.check_for_hole();
             self.writer = Some(AppendState::default());
         }

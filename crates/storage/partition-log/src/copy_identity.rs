@@ -4,34 +4,40 @@ use std::sync::Arc;
 
 use environment::{File, FileId, OpenMode};
 
+use crate::files::LogFiles;
 use crate::log::PartitionLog;
 use crate::names::PARTITION_METADATA;
 
 /// The `partition.metadata` file of one copy of a log.
-#[derive(Debug)]
-pub struct CopyIdentity {
+#[derive(Clone, Debug)]
+pub(crate) struct CopyIdentity {
     id: FileId,
-    /// Keeps the file system from reusing the ID.
-    _file: Arc<dyn File>,
+    /// Keeps the file system from reusing the ID. Only the metadata log can afford the descriptor.
+    _file: Option<Arc<dyn File>>,
+}
+
+impl CopyIdentity {
+    /// Returns whether another copy is in the place of this one (blocking). Missing or emptied
+    /// files are no copy.
+    pub(crate) fn is_replaced(&self, files: &LogFiles) -> bool {
+        let (disk, path) = (files.disk(), files.path(PARTITION_METADATA));
+        disk.file_id(&path)
+            .is_ok_and(|it| !it.is_same_file(self.id))
+            && disk.file_len(&path).is_ok_and(|it| it > 0)
+    }
 }
 
 impl PartitionLog {
-    /// Identifies the copy that is now at the log's path, if there is one (blocking).
-    #[must_use]
-    pub fn copy_identity(&self) -> Option<CopyIdentity> {
+    /// Records that the directory which is now at the log's path is its own (blocking).
+    pub(crate) fn identify_copy(&mut self) {
         let (disk, path) = (self.files.disk(), self.files.path(PARTITION_METADATA));
-        Some(CopyIdentity {
-            _file: disk.open(&path, OpenMode::Read).ok()?,
-            id: disk.file_id(&path).ok()?,
-        })
-    }
-
-    /// Returns whether a copy other than `own` is at the log's path (blocking). Missing or emptied
-    /// files are no copy.
-    #[must_use]
-    pub fn has_other_copy(&self, own: &CopyIdentity) -> bool {
-        let (disk, path) = (self.files.disk(), self.files.path(PARTITION_METADATA));
-        disk.file_id(&path).is_ok_and(|it| !it.is_same_file(own.id))
-            && disk.file_len(&path).is_ok_and(|it| it > 0)
+        let file = self
+            .files
+            .is_metadata_log()
+            .then(|| disk.open(&path, OpenMode::Read).ok());
+        self.own_copy = disk.file_id(&path).ok().map(|id| CopyIdentity {
+            id,
+            _file: file.flatten(),
+        });
     }
 }

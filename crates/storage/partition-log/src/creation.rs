@@ -37,6 +37,7 @@ impl PartitionLog {
                     })
                     .context(|| format!("writing {}", path.display()))?;
                 self.flush_state.topic_id_unflushed = true;
+                self.identify_copy();
             }
             None => self.write_topic_id()?,
         }
@@ -58,7 +59,7 @@ impl PartitionLog {
 
     /// Writes and flushes `partition.metadata`. It must be durable before any record, so that a
     /// recreated topic of the same name cannot adopt this log.
-    pub(crate) fn write_topic_id(&self) -> Result<(), LogError> {
+    pub(crate) fn write_topic_id(&mut self) -> Result<(), LogError> {
         let Some(topic_id) = self.topic_id else {
             return Ok(());
         };
@@ -70,6 +71,8 @@ impl PartitionLog {
             file.sync_data()?;
             self.files.disk().sync_dir(&self.files.directory())
         };
-        write().context(|| format!("writing {}", path.display()))
+        let written = write().context(|| format!("writing {}", path.display()));
+        self.identify_copy();
+        written
     }
 }

@@ -11,6 +11,7 @@ use std::time::Duration;
 use environment::File;
 use types::{Instant, Offset};
 
+use crate::copy_identity::CopyIdentity;
 use crate::error::{IoContext as _, LogError};
 use crate::files::LogFiles;
 use crate::last_batch::LastBatch;
@@ -35,12 +36,13 @@ impl LogFiles {
 #[derive(Debug)]
 pub struct SegmentCheck {
     files: LogFiles,
+    own_copy: Option<CopyIdentity>,
     segments: Vec<(Offset, RangeInclusive<u64>, Option<LastBatch>)>,
 }
 
 impl SegmentCheck {
-    /// Returns whether a file is missing, too short or older (blocking). That includes a segment
-    /// that the log has deleted since.
+    /// Returns whether a file is missing, too short or from another copy (blocking). That includes
+    /// a segment that the log has deleted since.
     pub fn finds_loss(&self) -> io::Result<bool> {
         for &(base, ref sizes, last_batch) in &self.segments {
             if last_batch.is_some_and(|it| it.is_gone(&self.files, base)) {
@@ -56,7 +58,10 @@ impl SegmentCheck {
                 _ => return Ok(true),
             }
         }
-        Ok(false)
+        Ok(self
+            .own_copy
+            .as_ref()
+            .is_some_and(|it| it.is_replaced(&self.files)))
     }
 }
 
@@ -67,6 +72,7 @@ impl PartitionLog {
         let indexes = (indexes.start_bound().cloned(), indexes.end_bound().cloned());
         SegmentCheck {
             files: self.files.clone(),
+            own_copy: self.own_copy.clone(),
             segments: self.segments[indexes]
                 .iter()
                 .map(|it| {
@@ -115,6 +121,7 @@ impl PartitionLog {
         let found = self.files.disk().file_len(&path);
         if found.as_ref().is_ok_and(|it| *it == expected) {
             if written == 0 {
+                self.protect_directory()?;
                 self.check_for_hole();
             } else {
                 (writer.next_file_check, writer.checked_position) =

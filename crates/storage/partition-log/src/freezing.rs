@@ -1,8 +1,8 @@
 //! Protects the records that an operator puts into the directory of an open log.
 //!
 //! They may be the only copy, and the state in memory does not describe them. The log looks for
-//! them before it deletes or replaces a segment. If it finds any, it *freezes*: every access to its
-//! files fails until the next start, which reads them.
+//! them before it deletes or replaces a segment. If it finds any, or another copy of its whole
+//! directory, it *freezes*: every access to its files fails until the next start, which reads them.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -26,18 +26,23 @@ fn segment_files(sizes: &BTreeMap<String, u64>) -> impl Iterator<Item = (Offset,
 
 impl PartitionLog {
     /// Freezes the log, and returns the error that its operations fail with from now on.
-    pub fn freeze(&self) -> LogError {
+    pub(crate) fn freeze(&self) -> LogError {
         self.files.environment.file_cache.guards.freeze(self.path());
         self.release_files();
         FrozenLog(self.path()).into()
     }
 
-    pub fn check_not_frozen(&self) -> Result<(), FrozenLog> {
+    /// Fails if the log is frozen, and freezes it if its directory was replaced (blocking).
+    pub fn protect_directory(&self) -> Result<(), LogError> {
         self.files
             .environment
             .file_cache
             .guards
-            .check_not_frozen(&self.path())
+            .check_not_frozen(&self.path())?;
+        match &self.own_copy {
+            Some(own) if own.is_replaced(&self.files) => Err(self.freeze()),
+            _ => Ok(()),
+        }
     }
 
     /// Returns whether any segment file has bytes that are not part of the log (blocking).
@@ -48,7 +53,7 @@ impl PartitionLog {
 
     /// Freezes the log if one of the files with these `sizes` has unknown records (blocking).
     pub(crate) fn protect_files(&self, sizes: &BTreeMap<String, u64>) -> Result<(), LogError> {
-        self.check_not_frozen()?;
+        self.protect_directory()?;
         let is_complete = self
             .segments
             .iter()
@@ -67,7 +72,7 @@ impl PartitionLog {
     /// Like [`Self::protect_files`], but lists the directory only if one of the segments with these
     /// indexes has an unexpected length.
     pub(crate) fn protect_segments(&self, indexes: Range<usize>) -> Result<(), LogError> {
-        self.check_not_frozen()?;
+        self.protect_directory()?;
         let is_unchanged = self.segments[indexes].iter().all(|it| {
             let path = self.files.path(&file_name(it.base, FileKind::Log));
             self.files

@@ -82,7 +82,6 @@ mod unread;
 pub use append::{AppendInfo, LeaderBatch};
 pub use compaction::{CleanableRange, Cleaning, CleaningOptions, CleaningProgress, CleaningStats};
 pub use config::LogConfig;
-pub use copy_identity::CopyIdentity;
 pub use deletion::{Deletion, DeletionCause};
 pub use directory::strays::{Disposal, PendingRemoval, Stray, StrayReason, StrayTail, TailCause};
 pub use directory::{

@@ -13,6 +13,7 @@ use types::{Instant, LeaderEpoch, Offset, Timestamp, TopicId, TopicPartition};
 
 use crate::compaction::ClaimSlot;
 use crate::config::LogConfig;
+use crate::copy_identity::CopyIdentity;
 use crate::corruption::CorruptRange;
 use crate::deletion::Deletion;
 use crate::directory::rename_partition_directory;
@@ -193,6 +194,7 @@ pub struct PartitionLog {
     /// again.
     pub(crate) previous_segments: Vec<Offset>,
     pub(crate) lost_files: LostFiles,
+    pub(crate) own_copy: Option<CopyIdentity>,
     /// The segment whose file still ends with a part of a failed write.
     pub(crate) torn_segment: Option<Offset>,
     /// The segments and positions at which [`Self::check_for_hole`] has found zeros.
@@ -485,6 +487,7 @@ impl PartitionLog {
             is_incomplete: false,
             previous_segments: Vec::new(),
             lost_files: LostFiles::None,
+            own_copy: None,
             torn_segment: None,
             holes: Vec::new(),
             has_older_segment: false,

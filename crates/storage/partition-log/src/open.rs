@@ -144,6 +144,7 @@ impl PartitionLog {
     ) -> Result<Vec<(Offset, FileKind)>, LogError> {
         let entries = &listing.entries;
         self.exists = true;
+        self.identify_copy();
         self.load_markers(entries);
         self.load_cleaned_marker(entries)?;
         self.flush_state.topic_id_unflushed = self.is_in_new_logs_file();

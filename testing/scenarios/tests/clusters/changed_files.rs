@@ -181,7 +181,29 @@ fn idle_replica_with_unknown_records_neither_leads_nor_confirms_a_removal() {
         fixture.run_for_secs(70);
         match is_reassigned {
             true => assert_eq!(set_aside(fixture, 2), [0]),
-            false => assert_ne!(leader(fixture), Some(1)),
+            false => {
+                assert_ne!(leader(fixture), Some(1));
+                // The leader would readmit a withdrawn replica that fetches.
+                fixture.stop_node(3);
+                let epoch = fixture.partition(TOPIC, 0).partition_epoch;
+                fixture.run_for_secs(10);
+                assert_eq!(fixture.partition(TOPIC, 0).partition_epoch, epoch);
+                assert_eq!(fixture.partition(TOPIC, 0).in_sync.len(), 1);
+            }
         }
     }
+}
+
+#[test]
+fn directory_with_the_same_lengths_is_not_appended_to() {
+    let fixture = &mut start_ledger(1, setups().next().unwrap(), "");
+    let (disk, directory) = (fixture.disk(2), format!("/data/{TOPIC}-0"));
+    for path in disk.files_below(directory.as_ref()) {
+        disk.write_atomically(path.as_ref(), &disk.read(path.as_ref()).unwrap())
+            .unwrap();
+    }
+    fixture.run_for_secs(1);
+    fixture.wait_until("a write", |it| try_write(it, 1));
+    fixture.run_for_secs(10);
+    assert_eq!(stored(fixture, 2), [0]);
 }

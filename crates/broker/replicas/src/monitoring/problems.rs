@@ -51,7 +51,7 @@ pub enum ReplicaProblem {
     NotOpen,
     /// A compacted segment was replaced by an older one.
     OlderSegment,
-    /// The replica is the leader, and its last append failed with this error.
+    /// The replica cannot append for this reason.
     RejectsWrites(String),
     /// The partition lock has been held for a long time, usually because of blocked I/O.
     Stalled,

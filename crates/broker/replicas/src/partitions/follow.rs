@@ -120,7 +120,17 @@ impl HostedPartition {
     }
 
     pub(crate) fn next_fetch(&self, generations: &FetchGenerations) -> Result<NextFetch, LogError> {
-        self.lock().next_fetch(generations)
+        if !self.disk_flags.is_frozen() {
+            match self.lock().next_fetch(generations) {
+                Err(LogError::Frozen(frozen)) => self.disk_flags.note_frozen(&frozen),
+                next => return next,
+            }
+        }
+        // A frozen replica must not fetch, or the leader would add it to the ISR.
+        Ok(NextFetch {
+            generation: generations.next(),
+            position: None,
+        })
     }
 
     /// Applies fetched data by appending to, truncating or emptying the log.

@@ -149,7 +149,7 @@ impl Replicas {
         let is_pinned = disposal == Disposal::Keep;
         log.record_removal();
         // No leader can confirm records that this log has never read.
-        if log.check_not_frozen().is_err() || log.has_unknown_bytes()? {
+        if log.protect_directory().is_err() || log.has_unknown_bytes()? {
             return log.mark_stray(now.wall);
         }
         // Even without records, a pinned log may be the only one that knows the next offset.

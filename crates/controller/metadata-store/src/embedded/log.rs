@@ -13,8 +13,8 @@ use codec::{Message as _, Records};
 use environment::Disk;
 use metadata::Record;
 use partition_log::{
-    CopyIdentity, Flush, FlushScope, LeaderBatch, LogError, PartitionLog, ReadRequest, ScrubJob,
-    ScrubOutcome, ScrubPosition,
+    Flush, FlushScope, LeaderBatch, LogError, PartitionLog, ReadRequest, ScrubJob, ScrubOutcome,
+    ScrubPosition,
 };
 use protocol::records::control::{LeaderChangeMessage, leader_change_message};
 use quorum_core::{EpochHistory, LogPosition, LogView, VoterSet};
@@ -49,8 +49,6 @@ pub(crate) struct MetadataLog {
     pub(crate) snapshot_is_corrupt: bool,
     /// Whether segment files were lost, and are not written again yet.
     has_lost_segments: bool,
-    /// The copy of the directory that this log has written.
-    own_copy: Option<CopyIdentity>,
     /// Time at which the next files of deleted segments are due for removal.
     pub(crate) removal_due: Instant,
 }
@@ -155,7 +153,6 @@ impl MetadataLog {
             history: history.unwrap_or_default(),
             disk,
             voters,
-            own_copy: log.copy_identity(),
             log,
             checkpoints,
             epochs: Vec::new(),
@@ -237,7 +234,6 @@ impl MetadataLog {
     /// Creates the log's directory, which would otherwise not exist until the first append.
     pub(crate) fn create_directory(&mut self, directory: &Path) -> Result<(), EmbeddedError> {
         self.log.ensure_directory()?;
-        self.own_copy = self.own_copy.take().or_else(|| self.log.copy_identity());
         let parent = directory.parent();
         Ok(parent.map_or(Ok(()), |parent| self.disk.sync_dir(parent))?)
     }

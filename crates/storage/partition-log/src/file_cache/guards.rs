@@ -15,7 +15,8 @@ use fail_stop::Mutex;
 use crate::directory::identity::META_PROPERTIES_FILE;
 use crate::error::FrozenLog;
 
-/// Both locks are leaf locks, and are never held during I/O.
+/// The directories that need a check before each access. Both locks are leaf locks, and are never
+/// held during I/O.
 #[derive(Debug, Default)]
 pub(crate) struct DirectoryGuards {
     /// The log directories. One that has failed or was closed stays, because jobs may still run.

@@ -67,6 +67,7 @@ impl PartitionLog {
         self.release_files();
         self.unlist_as_recent();
         self.files = target;
+        self.identify_copy();
         self.move_slot = MoveSlot::default();
         self.segment_list_version = ListVersion::default();
         let marked = committed.and_then(|()| self.ensure_owner_marker(&[]));

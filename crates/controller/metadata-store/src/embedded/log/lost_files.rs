@@ -22,16 +22,8 @@ const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 impl MetadataLog {
     pub(crate) fn has_lost_files(&self) -> bool {
         self.has_lost_segments
-            || self.is_replaced()
             || self.log.segment_check(..).finds_loss().unwrap_or(false)
             || self.checkpoints.is_latest_lost(&*self.disk)
-    }
-
-    /// Returns whether another copy, such as a backup, has replaced the directory.
-    fn is_replaced(&self) -> bool {
-        self.own_copy
-            .as_ref()
-            .is_some_and(|it| self.log.has_other_copy(it))
     }
 
     /// Returns whether a snapshot that ends at `offset` and the unreported batches make up the log.
@@ -52,9 +44,7 @@ impl MetadataLog {
     ) -> Result<(), LogError> {
         let failed = |error| LogError::storage("writing a snapshot of the metadata", error);
         self.has_lost_segments |= self.log.segment_check(..).finds_loss().unwrap_or(false);
-        let isolated = self.log.isolate_missing_files(now);
-        self.own_copy = self.log.copy_identity();
-        isolated?;
+        self.log.isolate_missing_files(now)?;
         self.snapshot_is_corrupt = snapshot.offset > Offset::ZERO;
         if self.snapshot_is_corrupt
             && let Some(commit) = self
@@ -125,8 +115,8 @@ impl Embedded {
             ..last
         };
         self.is_rewrite_pending = false;
-        if self.log.is_replaced() {
-            return self.fail(&self.log.log.freeze(), effects);
+        if let Err(error) = self.log.log.protect_directory() {
+            return self.fail(&error, effects);
         }
         // Only a bootstrap and the copy from ZooKeeper are transactions, and both can be repeated.
         if image.open_transaction().is_some() || !self.log.continues_at(snapshot.offset) {
