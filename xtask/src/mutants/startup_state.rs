@@ -439,4 +439,18 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "leaves_the_backup",
         },
     ),
+    (
+        &[Mutant {
+            name: "lost state: an abort marker is written before its index is open",
+            edits: &[edit(
+                "storage/partition-log/src/append.rs",
+                "!it.committed",
+                "!it.committed && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "logs",
+            name: "index_cannot_be_opened",
+        },
+    ),
 ];

@@ -1,8 +1,9 @@
 //! The append path: assigns offsets, rolls segments, writes the batches and updates derived state.
 
+use std::io;
 use std::sync::Arc;
 
-use records::{Batch, BatchHeader, HEADER_LEN, TimestampType, Validated};
+use records::{Batch, BatchHeader, EndTransactionMarker, HEADER_LEN, TimestampType, Validated};
 use types::{LeaderEpoch, Now, Offset, Timestamp};
 
 use crate::environment::{LogState, RECOVERY_POINTS};
@@ -52,6 +53,12 @@ struct PreparedBatch<'a> {
     /// The encoded header, if it replaces the received one.
     patched_header: Option<[u8; HEADER_LEN]>,
     batch: &'a Batch,
+}
+
+impl PreparedBatch<'_> {
+    fn marker(&self) -> Option<EndTransactionMarker> {
+        self.header.is_control().then(|| parse_marker(self.batch))?
+    }
 }
 
 impl PartitionLog {
@@ -189,9 +196,11 @@ impl PartitionLog {
                 Ok(()) => rest.split_at(self.count_fitting_batches(rest)),
                 Err(error) => return self.roll_back_append(before, now, error),
             };
-            let written = self.write_batches(group.0, now);
-            if let Err(error) = written.and_then(|()| self.apply_appended(group.0, now)) {
+            if let Err(error) = self.write_batches(group.0, now) {
                 return self.roll_back_append(before, now, error);
+            }
+            if let Err(error) = self.apply_appended(group.0, now) {
+                return Err(self.roll_back_unindexed_abort(before, now, error));
             }
             rest = group.1;
         }
@@ -235,6 +244,25 @@ impl PartitionLog {
             self.truncate_failed_append(previous_end, now)?;
         }
         Err(error)
+    }
+
+    /// Rolls back an append whose abort marker has no index entry. If that fails, only recovery can
+    /// hide the aborted records, so the result is a disk failure.
+    fn roll_back_unindexed_abort(
+        &mut self,
+        previous_end: Offset,
+        now: Now,
+        error: LogError,
+    ) -> LogError {
+        if !error.is_disk_failure()
+            && let Err(source) = self.truncate_failed_append(previous_end, now)
+        {
+            return LogError::storage(
+                format!("rolling back an append to {}", self.files.partition),
+                io::Error::other(source),
+            );
+        }
+        error
     }
 
     /// Rolls a new segment if there is none, or if the active segment is too full or too old for
@@ -302,6 +330,13 @@ impl PartitionLog {
             0 => self.files.create(base, FileKind::Log)?,
             _ => self.files.open(base, FileKind::Log)?,
         };
+        if batches
+            .iter()
+            .any(|it| it.marker().is_some_and(|it| !it.committed))
+        {
+            // Without file descriptors, a written marker could be neither indexed nor rolled back.
+            self.files.create(base, FileKind::TransactionIndex)?;
+        }
         // Only a leader patches headers.
         if batches
             .first()
@@ -377,15 +412,9 @@ impl PartitionLog {
             }
             if header.has_producer()
                 && let Some(producers) = &mut self.producers
+                && let Some(aborted) = update_producers(producers, header, prepared.marker())
             {
-                let marker = if header.is_control() {
-                    parse_marker(prepared.batch)
-                } else {
-                    None
-                };
-                if let Some(aborted) = update_producers(producers, header, marker) {
-                    self.append_aborted_transaction(&aborted)?;
-                }
+                self.append_aborted_transaction(&aborted)?;
             }
         }
         if let Some(segment) = self.segments.last_mut()

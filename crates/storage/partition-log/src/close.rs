@@ -88,7 +88,7 @@ impl PartitionLog {
     fn remove_stale_files(&mut self) -> Result<(), LogError> {
         self.release_reserved()?;
         let base = self.active_segment_base();
-        for kind in [FileKind::OffsetIndex, FileKind::TimeIndex] {
+        for kind in FileKind::INDEXES {
             self.files.remove(&file_name(base, kind))?;
         }
         Ok(())

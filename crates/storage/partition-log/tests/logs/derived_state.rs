@@ -410,3 +410,32 @@ fn truncation_does_not_reopen_deleted_transaction() {
     log.truncate_to(Offset(55), now).unwrap();
     assert_eq!(log.producers().unwrap().first_unstable_offset(), None);
 }
+
+#[test]
+fn marker_is_not_written_if_its_index_cannot_be_opened() {
+    let mut fixture = Fixture::new(small_config());
+    let (id, epoch, now) = (ProducerId(5), ProducerEpoch(0), fixture.now);
+    let mut builder = BatchBuilder::new(Offset(0))
+        .producer(id, epoch, 0)
+        .transactional();
+    builder.append(Timestamp(1000), None, Some(b"x"), &[]);
+    append(&mut fixture, &builder.build());
+    let marker = EndTransactionMarker {
+        committed: false,
+        coordinator_epoch: 1,
+    };
+    let marker = marker.to_batch(Offset(1), Timestamp(1000), id, epoch);
+    let batch = Batch::parse_first(&marker).unwrap();
+    fixture.disk.limit_descriptors(1);
+    let result =
+        fixture
+            .log()
+            .append_as_leader(&[LeaderBatch::trusted(&batch)], LeaderEpoch(0), now);
+    assert!(
+        matches!(result, Err(LogError::TooManyOpenFiles { .. })),
+        "{result:?}"
+    );
+    fixture.disk.limit_descriptors(0);
+    append(&mut fixture, &marker);
+    assert_eq!(aborted_transactions(&mut fixture), [(5, 0, 1)]);
+}
