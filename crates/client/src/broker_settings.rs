@@ -96,27 +96,7 @@ impl Cluster {
 }
 
 impl Connection {
-    /// Returns the values of the settings that limit the records of topics without their own.
-    pub(crate) fn retention_settings(
-        &mut self,
-        broker: i32,
-    ) -> Result<BTreeMap<String, String>, ClientError> {
-        let keys = [
-            "log.cleanup.policy",
-            "log.retention.bytes",
-            "log.retention.hours",
-            "log.retention.minutes",
-            "log.retention.ms",
-        ];
-        let resource_type = Resource::AllBrokers.resource_type();
-        let entries = self.describe_broker(broker, resource_type, Some(&keys))?;
-        let values = entries
-            .into_iter()
-            .filter_map(|it| Some((it.name, it.value?)));
-        Ok(values.collect())
-    }
-
-    fn describe_broker(
+    pub(crate) fn describe_broker(
         &mut self,
         broker: i32,
         resource_type: i8,

@@ -8,6 +8,7 @@ use protocol::messages::describe_cluster::DescribeClusterRequest;
 use protocol::messages::metadata::MetadataRequest;
 
 use crate::connection::Connection;
+use crate::problems::BrokerDiagnostics;
 use crate::{Broker, ClientError, Cluster, LogDirectoryState, Quorum, ReplicaProblem};
 
 /// Maximum time spent retrying transient failures.
@@ -87,7 +88,9 @@ impl Cluster {
         Ok(ElectionConditions {
             compares_logs: connection.broker_values(broker.id, metadata::COMPARES_LOGS_KEY)?
                 == ["true"],
-            has_unaccepted_rollback: connection.unaccepted_rollback(broker.id)?.is_some(),
+            has_unaccepted_rollback: !connection
+                .broker_values(broker.id, metadata::UNACCEPTED_ROLLBACK)?
+                .is_empty(),
         })
     }
 
@@ -111,14 +114,10 @@ fn inspect_broker(
 ) -> Result<BrokerReport, ClientError> {
     let problems =
         propagate_connection_error(persistent_problems(connection, topics, retry_limit))?;
-    let listener_problems = propagate_connection_error(connection.listener_problems(id))?;
-    let (unaccepted_rollback, unknown_logs, retention_settings) = match listener_problems {
-        Ok(_) => (
-            connection.unaccepted_rollback(id)?,
-            connection.unknown_logs(id)?,
-            connection.retention_settings(id)?,
-        ),
-        Err(_) => Default::default(),
+    let (diagnostics, denial) = match propagate_connection_error(connection.broker_diagnostics(id))?
+    {
+        Ok(diagnostics) => (diagnostics, None),
+        Err(error) => (BrokerDiagnostics::default(), Some(error)),
     };
     let directories = propagate_connection_error(connection.log_directories(id))?;
     let fenced = connection.fenced_brokers()?;
@@ -134,10 +133,10 @@ fn inspect_broker(
     );
     Ok(BrokerReport {
         problems,
-        listener_problems,
-        unaccepted_rollback,
-        unknown_logs,
-        retention_settings,
+        listener_problems: denial.map_or(Ok(diagnostics.listener_problems), Err),
+        unaccepted_rollback: diagnostics.unaccepted_rollback,
+        unknown_logs: diagnostics.unknown_logs,
+        retention_settings: diagnostics.retention_settings,
         directories,
         fenced,
         quorum,

@@ -3,6 +3,8 @@
 //! A Highwater broker returns these problems from DescribeConfigs when the request names
 //! [`REPLICA_KEY`] or [`LISTENER_KEY`]. Kafka and older releases omit the unknown key.
 
+use std::collections::BTreeMap;
+
 use protocol::ErrorCode;
 use protocol::messages::describe_configs::{DescribeConfigsRequest, DescribeConfigsResource};
 
@@ -51,21 +53,45 @@ impl ReplicaProblem {
     }
 }
 
+/// The settings that limit the records of topics without their own.
+const RETENTION_KEYS: [&str; 5] = [
+    "log.cleanup.policy",
+    "log.retention.bytes",
+    "log.retention.hours",
+    "log.retention.minutes",
+    "log.retention.ms",
+];
+
+/// The fields of a [`crate::BrokerReport`] that `DescribeConfigs` returns.
+#[derive(Debug, Default)]
+pub(crate) struct BrokerDiagnostics {
+    pub(crate) listener_problems: Vec<String>,
+    pub(crate) unaccepted_rollback: Option<i64>,
+    pub(crate) unknown_logs: Vec<String>,
+    pub(crate) retention_settings: BTreeMap<String, String>,
+}
+
 impl Connection {
-    /// Returns a description of each listener of this broker whose dynamic settings are unusable.
-    pub(crate) fn listener_problems(&mut self, broker: i32) -> Result<Vec<String>, ClientError> {
-        self.broker_values(broker, LISTENER_KEY)
-    }
-
-    /// Returns the time of a rollback of the metadata that the operator has not accepted.
-    pub(crate) fn unaccepted_rollback(&mut self, broker: i32) -> Result<Option<i64>, ClientError> {
-        let values = self.broker_values(broker, metadata::UNACCEPTED_ROLLBACK)?;
-        Ok(values.first().and_then(|it| it.parse().ok()))
-    }
-
-    /// Returns the path of one log of each topic that the metadata lacks.
-    pub(crate) fn unknown_logs(&mut self, broker: i32) -> Result<Vec<String>, ClientError> {
-        self.broker_values(broker, STRAYS_KEY)
+    pub(crate) fn broker_diagnostics(
+        &mut self,
+        broker: i32,
+    ) -> Result<BrokerDiagnostics, ClientError> {
+        let mut keys = vec![LISTENER_KEY, metadata::UNACCEPTED_ROLLBACK, STRAYS_KEY];
+        keys.extend(RETENTION_KEYS);
+        let entries = self.describe_broker(broker, BROKER_RESOURCE_TYPE, Some(&keys))?;
+        let mut found = BrokerDiagnostics::default();
+        for (key, value) in entries
+            .into_iter()
+            .filter_map(|it| Some((it.name, it.value?)))
+        {
+            match key.as_str() {
+                LISTENER_KEY => found.listener_problems.push(value),
+                metadata::UNACCEPTED_ROLLBACK => found.unaccepted_rollback = value.parse().ok(),
+                STRAYS_KEY => found.unknown_logs.push(value),
+                _ => drop(found.retention_settings.insert(key, value)),
+            }
+        }
+        Ok(found)
     }
 
     pub(crate) fn broker_values(
@@ -73,23 +99,9 @@ impl Connection {
         broker: i32,
         key: &str,
     ) -> Result<Vec<String>, ClientError> {
-        let request = DescribeConfigsRequest {
-            resources: vec![DescribeConfigsResource {
-                resource_type: BROKER_RESOURCE_TYPE,
-                resource_name: broker.to_string().into(),
-                configuration_keys: Some(vec![key.into()]),
-            }],
-            ..Default::default()
-        };
-        let mut values = Vec::new();
-        for result in self.call(&request, i16::MAX)?.results {
-            let message = result.error_message.as_deref();
-            check_error_code(format!("broker {broker}"), result.error_code, message)?;
-            let entries = result.configs.iter();
-            let entries = entries.filter(|it| it.name.as_str() == key);
-            values.extend(entries.filter_map(|it| it.value.as_deref().map(str::to_owned)));
-        }
-        Ok(values)
+        let entries = self.describe_broker(broker, BROKER_RESOURCE_TYPE, Some(&[key]))?;
+        let entries = entries.into_iter().filter(|it| it.name == key);
+        Ok(entries.filter_map(|it| it.value).collect())
     }
 
     /// Returns the problems of this broker's replicas of `topics`, or `None` if the broker does

@@ -9,13 +9,6 @@ use client::BrokerReports;
 
 use crate::humanize;
 
-/// The units of the retention time in order of precedence, and their length in milliseconds.
-const TIME_SETTINGS: [(&str, i64); 3] = [
-    ("log.retention.ms", 1),
-    ("log.retention.minutes", 60_000),
-    ("log.retention.hours", 3_600_000),
-];
-
 /// Returns a warning for each setting on which the responding brokers disagree.
 pub(super) fn warnings(reports: &BrokerReports) -> Vec<String> {
     let keys = [
@@ -49,18 +42,19 @@ fn warning(reports: &BrokerReports, key: &str) -> Option<String> {
 }
 
 /// Returns the value of `key` in a form that is equal for equivalent settings.
-fn effective_value(settings: &BTreeMap<String, String>, key: &str) -> Option<String> {
+fn effective_value(values: &BTreeMap<String, String>, key: &str) -> Option<String> {
     let limit = |key: &str, unit: i64| {
-        let value: i64 = settings.get(key)?.trim().parse().ok()?;
+        let value: i64 = values.get(key)?.trim().parse().ok()?;
         Some(value.saturating_mul(unit).max(-1).to_string())
     };
     match key {
-        "log.retention.ms" => TIME_SETTINGS
-            .into_iter()
-            .find_map(|(key, unit)| limit(key, unit)),
+        "log.retention.ms" => {
+            let mut units = settings::topic_setting("retention.ms")?.synonyms.iter();
+            units.find_map(|(key, unit)| limit(key, *unit))
+        }
         "log.retention.bytes" => limit(key, 1),
         _ => {
-            let mut policies = Vec::from_iter(settings.get(key)?.split(',').map(str::trim));
+            let mut policies = Vec::from_iter(values.get(key)?.split(',').map(str::trim));
             policies.sort_unstable();
             Some(policies.join(","))
         }
