@@ -1,6 +1,6 @@
 //! The traits that a coordinator's state machine and its log implement.
 
-use types::{Instant, Offset, ProducerEpoch, ProducerId};
+use types::{Instant, Offset, ProducerEpoch, ProducerId, Timestamp};
 
 use crate::Step;
 
@@ -19,6 +19,8 @@ pub struct TransactionEnd {
     pub is_epoch_bumped: bool,
     pub coordinator_epoch: i32,
     pub committed: bool,
+    /// When the coordinator decided the outcome, or `NONE`. The marker's timestamp is no earlier.
+    pub decided_at: Timestamp,
 }
 
 /// The state machine of one partition of an internal topic.

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use types::{Instant, TopicPartition};
+use types::{Instant, Timestamp, TopicPartition};
 
 use crate::{Producer, State, Transaction, TransactionVersion, TransactionalId, WrittenMarker};
 
@@ -20,6 +20,9 @@ pub struct Marker {
     pub is_commit: bool,
     /// The client's transaction version, which determines how leaders validate the epoch.
     pub version: TransactionVersion,
+    /// The marker's earliest timestamp, or `NONE`. Without an epoch bump, only that shows a
+    /// coordinator that it has lost the decision.
+    pub decided_at: Timestamp,
     pub partitions: Vec<TopicPartition>,
 }
 
@@ -84,6 +87,10 @@ impl PendingCompletions {
             producer: transaction.producer,
             is_commit: transaction.state == State::PrepareCommit,
             version: transaction.client_version,
+            decided_at: match transaction.client_version.bumps_epoch() {
+                true => Timestamp::NONE,
+                false => transaction.updated_at,
+            },
             partitions: transaction.partitions.iter().cloned().collect(),
         };
         if marker.partitions.is_empty() {

@@ -176,6 +176,10 @@ impl Transaction {
         let mut next = self.transition_to(state, now);
         next.client_version = client_version;
         next.next_producer_id = next_id.unwrap_or(ProducerId::NONE);
+        if now < self.updated_at {
+            // The markers must be later than the open transaction, whichever clock has dated that.
+            next.updated_at = Timestamp(self.updated_at.0.saturating_add(1));
+        }
         if client_version.bumps_epoch() {
             next.producer.epoch = bump_epoch(self.producer.epoch);
             next.last_epoch = self.producer.epoch;

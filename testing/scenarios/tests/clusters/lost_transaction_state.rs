@@ -145,6 +145,27 @@ fn lost_commit_reaches_partition_that_was_offline() {
 }
 
 #[test]
+fn commit_reaches_forgotten_partition_that_outlasts_the_lookup_offline() {
+    let (ref mut fixture, mut producer) = start(false);
+    for topic in TOPICS {
+        producer.send(fixture, topic);
+    }
+    assert_eq!(producer.end(fixture, TxnResult::Commit), 0);
+    producer.send(fixture, TOPICS[0]);
+    let copy = fixture.disk(COORDINATOR).copy();
+    producer.send(fixture, TOPICS[1]);
+    fixture.stop_node(TOPICS[1].1);
+    fixture.cluster.crash(COORDINATOR, Crash::Machine);
+    fixture.disk(COORDINATOR).restore(&copy);
+    fixture.start_node(COORDINATOR);
+    fixture.run_for_secs(45);
+    assert_eq!(producer.end(fixture, TxnResult::Commit), 0);
+    recover(fixture);
+    fixture.run_for_secs(200);
+    assert_ended(fixture, &[]);
+}
+
+#[test]
 fn commit_after_missing_volume_fails_only_if_partitions_have_aborted() {
     for (seconds, error, aborted) in [
         (5, ErrorCode::None, &[][..]),

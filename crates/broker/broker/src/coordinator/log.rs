@@ -50,6 +50,7 @@ impl<S: StoredShard> Log<S> for PartitionWriter<'_> {
             is_epoch_bumped: end.is_epoch_bumped,
             coordinator_epoch: end.coordinator_epoch,
             committed: end.committed,
+            decided_at: end.decided_at,
         };
         let image = self.shared.image.load();
         let appended = self.partition.append_marker(

@@ -182,6 +182,7 @@ fn to_wire_marker((leadership, marker): &PendingMarker) -> WritableTxnMarker {
         producer_epoch: marker.producer.epoch.0,
         transaction_result: marker.is_commit,
         topics,
+        decided_at: marker.decided_at.0,
         coordinator_epoch: leadership.epoch.0,
         transaction_version: i8::try_from(marker.version.0).unwrap_or(i8::MAX),
     }

@@ -21,12 +21,12 @@ use replicas::runtime::shared::Shared;
 use replicas::runtime::sync::Mutex;
 use transaction_core::{Coverage, FENCING_EPOCH, ProducerReport, ProducerReports};
 use types::{
-    BrokerId, EpochSet, PartitionIndex, ProducerEpoch, ProducerId, Timestamp, TopicName,
+    BrokerId, EpochSet, PartitionIndex, ProducerEpoch, ProducerId, Timestamp, TopicId, TopicName,
     TopicPartition,
 };
 
 use super::TransactionCoordinator;
-use crate::api::access::Topics;
+use crate::api::access::{Topics, topic_without_acl_check};
 use crate::coordinator::Leadership;
 
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
@@ -123,7 +123,7 @@ impl ProducerLookups {
         });
         let Some(mut lookup) = finished else { return };
         let reports = ProducerReports {
-            coverage: lookup.coverage(),
+            coverage: lookup.coverage(&image),
             by_producer: lookup.by_producer,
         };
         let mut reconciled = Vec::new();
@@ -153,7 +153,8 @@ impl ProducerLookups {
                 transactional_ids = reconciled.len(),
                 ?error,
                 "__transaction_state may have lost records, and no leader has reported the open \
-                 transactions of {partition}: continuing without them"
+                 transactions of {partition}: if it is offline, the producers that use its topic \
+                 are fenced, or wait until it is back or deleted"
             );
         }
         self.start_next(cx);
@@ -161,14 +162,19 @@ impl ProducerLookups {
 }
 
 impl Lookup {
-    fn coverage(&self) -> Coverage {
-        let mut errors = self.missing_partitions.values();
-        if errors.len() == 0 {
+    fn coverage(&self, image: &Image) -> Coverage {
+        let missing = self.missing_partitions.iter();
+        let pending = missing.filter(|(_, error)| **error != ErrorCode::TopicAuthorizationFailed);
+        let pending = Vec::from_iter(pending.map(|(partition, _)| {
+            let topic = topic_without_acl_check(image, partition.topic.as_str());
+            (topic.map_or(TopicId::ZERO, |it| it.id), partition.clone())
+        }));
+        if self.missing_partitions.is_empty() {
             Coverage::Complete
-        } else if errors.all(|it| *it == ErrorCode::TopicAuthorizationFailed) {
+        } else if pending.is_empty() {
             Coverage::Denied
         } else {
-            Coverage::Pending
+            Coverage::Pending(pending)
         }
     }
 

@@ -19,7 +19,7 @@ use replicas::runtime::context::Context;
 use replicas::runtime::deadlines::TimerEvent;
 use replicas::runtime::shared::{ImageView, Shared};
 use replicas::waiting::{MarkerResults, PendingMarkers, Slot, Waiter};
-use types::{PartitionIndex, ProducerEpoch, ProducerId};
+use types::{PartitionIndex, ProducerEpoch, ProducerId, Timestamp};
 
 use crate::api::access::{Operation, Resource, topic_without_acl_check};
 use crate::api::error_map;
@@ -99,6 +99,7 @@ fn to_marker(requested: &WritableTxnMarker) -> Marker {
         is_epoch_bumped: requested.transaction_version >= EPOCH_BUMP_VERSION,
         coordinator_epoch: requested.coordinator_epoch,
         committed: requested.transaction_result,
+        decided_at: Timestamp(requested.decided_at),
     }
 }
 
@@ -216,6 +217,7 @@ impl MarkerWriter<'_> {
             is_epoch_bumped: marker.is_epoch_bumped,
             coordinator_epoch: marker.coordinator_epoch,
             committed: marker.committed,
+            decided_at: marker.decided_at,
         };
         self.pending.mark_waiting(slot);
         let pending = Arc::clone(self.pending);

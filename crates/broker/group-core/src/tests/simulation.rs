@@ -349,6 +349,7 @@ impl Simulation {
             is_epoch_bumped: true,
             coordinator_epoch: 1,
             committed,
+            decided_at: types::Timestamp::NONE,
         };
         self.run(|groups, step| groups.end_transaction(ticket, end, step));
         ticket

@@ -30,6 +30,8 @@ pub struct Marker {
     pub coordinator_epoch: i32,
     /// True for a commit, false for an abort.
     pub committed: bool,
+    /// When the coordinator decided the outcome, or `NONE`. The marker's timestamp is no earlier.
+    pub decided_at: Timestamp,
 }
 
 impl Marker {
@@ -39,7 +41,8 @@ impl Marker {
             coordinator_epoch: self.coordinator_epoch,
         };
         let (id, epoch) = (self.producer_id, self.producer_epoch);
-        Batch::parse_first(&end.to_batch(Offset::ZERO, now.wall, id, epoch))
+        let timestamp = now.wall.max(self.decided_at);
+        Batch::parse_first(&end.to_batch(Offset::ZERO, timestamp, id, epoch))
     }
 }
 
@@ -133,6 +136,7 @@ impl HostedPartition {
             is_epoch_bumped: false,
             coordinator_epoch: transaction.coordinator_epoch,
             committed,
+            decided_at: Timestamp::NONE,
         };
         let Ok(batch) = marker.to_batch(now) else {
             return false;
@@ -287,5 +291,25 @@ mod tests {
             .map(|(producer, first)| (producer.producer_id, first))
             .collect();
         assert_eq!(open, [(ProducerId(2), Offset(20))]);
+    }
+
+    #[test]
+    fn marker_is_no_earlier_than_its_decision() {
+        let now = Now {
+            instant: types::Instant(0),
+            wall: Timestamp(1_000),
+        };
+        for (decided_at, expected) in [(-1, 1_000), (900, 1_000), (1_100, 1_100)] {
+            let marker = Marker {
+                producer_id: ProducerId(1),
+                producer_epoch: ProducerEpoch(0),
+                is_epoch_bumped: false,
+                coordinator_epoch: 0,
+                committed: true,
+                decided_at: Timestamp(decided_at),
+            };
+            let batch = marker.to_batch(now).unwrap();
+            assert_eq!(batch.header().max_timestamp, Timestamp(expected));
+        }
     }
 }

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use types::{EpochSet, LeaderEpoch, ProducerEpoch, Timestamp};
+use types::{EpochSet, LeaderEpoch, ProducerEpoch, Timestamp, TopicId};
 
 use super::simulation::{Simulation, partition, producer};
 use crate::Coverage::{self, Complete, Denied, Pending};
@@ -32,6 +32,12 @@ fn open(index: i32, epoch: i16) -> ProducerReport {
         committed_epochs: EpochSet::default(),
         last_marker_at: Timestamp::NONE,
     }
+}
+
+fn offline() -> Coverage {
+    Pending(Vec::from(
+        [(1, "t"), (2, "unused")].map(|(id, name)| (TopicId::from_u128(id), partition(name, 9))),
+    ))
 }
 
 fn look_up(simulation: &mut Simulation, reports: &[ProducerReport], coverage: Coverage) {
@@ -117,13 +123,13 @@ fn offline_partition_fences_producer_only_after_rewind() {
         let (mut simulation, running) = begin(TransactionVersion::INITIAL);
         simulation.loss_epochs.rewind = LeaderEpoch(rewind);
         elect_uncleanly(&mut simulation, 2);
-        look_up(&mut simulation, &[], Pending);
+        look_up(&mut simulation, &[], offline());
         assert_eq!(
             simulation.end_transaction(running, true),
             Err(ConcurrentTransactions)
         );
         simulation.advance(Duration::from_secs(30));
-        look_up(&mut simulation, &[], Pending);
+        look_up(&mut simulation, &[], offline());
         assert_eq!(simulation.transaction().state, State::Ongoing);
         assert_eq!(
             simulation.end_transaction(running, true).is_ok(),
@@ -279,4 +285,43 @@ fn recovered_commit_repeats_only_the_markers_that_end_their_producers_batches() 
         simulation.markers[0].partitions,
         [partition("t", 0), partition("t", 1)]
     );
+}
+
+#[test]
+fn offline_partition_shares_the_outcome_of_an_open_transaction() {
+    for kept_records in [1, 2] {
+        let (mut simulation, running) = begin(TransactionVersion::INITIAL);
+        elect_uncleanly(&mut simulation, kept_records);
+        let reports = [ProducerReport {
+            has_open_transaction: false,
+            ..open(0, 0)
+        }];
+        look_up(&mut simulation, &reports, offline());
+        simulation.advance(Duration::from_secs(30));
+        look_up(&mut simulation, &reports, offline());
+        if kept_records == 1 {
+            assert_eq!(simulation.add_partition(running, 0), Err(ProducerFenced));
+        } else {
+            assert!(simulation.end_transaction(running, true).is_ok());
+            assert_eq!(
+                simulation.markers[0].partitions,
+                [partition("t", 0), partition("t", 9)]
+            );
+        }
+    }
+}
+
+#[test]
+fn lost_decision_is_noticed_although_the_clocks_are_behind() {
+    let (mut simulation, running) = begin(TransactionVersion::INITIAL);
+    simulation.now.wall.0 -= 500;
+    assert!(simulation.end_transaction(running, true).is_ok());
+    let ended = ProducerReport {
+        has_open_transaction: false,
+        last_marker_at: simulation.markers[0].decided_at,
+        ..open(0, 0)
+    };
+    elect_uncleanly(&mut simulation, 2);
+    look_up(&mut simulation, &[ended, open(1, 0)], Complete);
+    assert_eq!(simulation.add_partition(running, 0), Err(ProducerFenced));
 }

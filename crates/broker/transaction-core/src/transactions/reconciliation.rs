@@ -12,7 +12,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use coordinator_core::Step;
-use types::{EpochSet, Instant, LeaderEpoch, ProducerEpoch, ProducerId, Timestamp, TopicPartition};
+use types::{
+    EpochSet, Instant, LeaderEpoch, ProducerEpoch, ProducerId, Timestamp, TopicId, TopicPartition,
+};
 
 use super::{RECORDS_PER_BATCH_MAX, Transactions};
 use crate::{
@@ -78,13 +80,22 @@ pub struct ProducerReports {
 }
 
 /// Whether the leaders of all partitions have reported their producers.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Coverage {
     Complete,
-    /// A leader has not responded yet, or a partition has no leader.
-    Pending,
+    /// These partitions have no leader, or their leader has not responded yet.
+    Pending(Vec<(TopicId, TopicPartition)>),
     /// All missing reports were denied for lack of access, so waiting does not help.
     Denied,
+}
+
+impl Coverage {
+    fn pending(&self) -> &[(TopicId, TopicPartition)] {
+        match self {
+            Self::Pending(partitions) => partitions,
+            Self::Complete | Self::Denied => &[],
+        }
+    }
 }
 
 #[derive(Debug, Default)]
@@ -195,8 +206,8 @@ impl Transactions {
         let elapsed = now.since(self.reconciliation.started_at.unwrap_or(now));
         let backoff = (elapsed / 2).clamp(BACKOFF_MIN, BACKOFF_MAX);
         self.reconciliation.phase = Phase::BackoffUntil(now + backoff);
-        let is_complete = reports.coverage == Coverage::Complete;
-        if reports.coverage != Coverage::Pending {
+        let coverage = &reports.coverage;
+        if coverage.pending().is_empty() {
             self.reconciliation.started_at = None;
         } else if elapsed < LOOKUP_TIMEOUT {
             return Vec::new();
@@ -205,12 +216,14 @@ impl Transactions {
         for id in self.reconciliation.pending.clone() {
             let stored = self.by_id[&id].clone();
             if let Some(own) = reports.by_producer.get(&stored.producer.id)
-                && let Ok(next) = self.corrected(&stored, own, is_complete, step.now.wall)
+                && let Ok(next) = self.corrected(&stored, own, coverage, step.now.wall)
             {
                 records.push(self.build_record(&id, Some(next)));
             }
         }
-        for batch in records.chunks(RECORDS_PER_BATCH_MAX) {
+        // Each record may list all pending partitions.
+        let records_max = RECORDS_PER_BATCH_MAX.div_ceil(coverage.pending().len().max(1));
+        for batch in records.chunks(records_max) {
             step.append(batch.to_vec());
         }
         records
@@ -223,7 +236,7 @@ impl Transactions {
         &mut self,
         stored: &Transaction,
         reports: &[ProducerReport],
-        is_complete: bool,
+        coverage: &Coverage,
         now: Timestamp,
     ) -> Result<Transaction, TransactionError> {
         let stored = &with_recovered_commits(stored, reports);
@@ -249,6 +262,8 @@ impl Transactions {
         let epoch = stored.producer.epoch;
         let mut next = with_open_partitions(stored, epoch..=epoch, reports, now);
         let is_open = next.state == State::Ongoing;
+        let is_complete = *coverage == Coverage::Complete;
+        let pending = self.pending_partitions_of(stored, reports, coverage);
         let has_lost_decision = reports.iter().any(|it| match it.epoch.cmp(&epoch) {
             Ordering::Greater => true,
             Ordering::Equal => is_open && it.last_marker_at > stored.updated_at,
@@ -260,7 +275,8 @@ impl Transactions {
         // The next transaction would take over the records of a partition that has not responded.
         let previous = ProducerEpoch(epoch.0.saturating_sub(1));
         let recovered = stored.recovered_epochs(stored.producer.id);
-        let may_lack_marker = !is_complete && recovered.is_some_and(|it| it.contains(previous));
+        let may_lack_marker = !is_complete && recovered.is_some_and(|it| it.contains(previous))
+            || !pending.is_empty() && !is_open;
         if has_lost_decision || may_lack_marker || is_rewound && !(is_complete && is_open) {
             let all = ProducerEpoch(0)..=FENCING_EPOCH;
             next = with_open_partitions(stored, all, reports, now);
@@ -273,9 +289,28 @@ impl Transactions {
                 true => next.started_at = now,
                 false => next = next.fenced(TransactionVersion::INITIAL, None, now),
             }
+        } else if !pending.is_empty() {
+            // They may be a part of the transaction. If not, their markers are harmless.
+            next = next.with_partitions(&pending, next.client_version, now);
         }
         next.reconciled_epoch = branch;
         Ok(next)
+    }
+
+    /// Returns the pending partitions of the topics that the producer is known to use. It must not
+    /// depend on any others, which may never return.
+    fn pending_partitions_of(
+        &self,
+        stored: &Transaction,
+        reports: &[ProducerReport],
+        coverage: &Coverage,
+    ) -> Vec<TopicPartition> {
+        let known = (stored.partitions.iter()).chain(reports.iter().map(|it| &it.partition));
+        let names = BTreeSet::from_iter(known.map(|it| &it.topic));
+        let ids = BTreeSet::from_iter(self.outcomes.topics_of(stored.producer.id));
+        let pending = coverage.pending().iter();
+        let used = pending.filter(|(id, it)| ids.contains(id) || names.contains(&it.topic));
+        used.map(|(_, it)| it.clone()).collect()
     }
 }
 

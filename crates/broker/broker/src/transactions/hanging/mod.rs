@@ -381,6 +381,7 @@ impl HangingTransactions {
                 is_epoch_bumped: false,
                 coordinator_epoch: transaction.coordinator_epoch,
                 committed,
+                decided_at: Timestamp::NONE,
             };
             let groups = &self.group_coordinator;
             // The group coordinator is the only writer, so its lock makes the check and the marker

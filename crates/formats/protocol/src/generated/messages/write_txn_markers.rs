@@ -54,7 +54,7 @@ pub mod request {
     }
 
     /// The struct `WritableTxnMarker`, versions 1-2.
-    #[derive(Clone, Debug, PartialEq, Default)]
+    #[derive(Clone, Debug, PartialEq)]
     pub struct WritableTxnMarker {
         /// `ProducerId`, int64, versions 0+.
         pub producer_id: i64,
@@ -64,10 +64,26 @@ pub mod request {
         pub transaction_result: bool,
         /// `Topics`, array of WritableTxnMarkerTopic, versions 0+.
         pub topics: Vec<WritableTxnMarkerTopic>,
+        /// `DecidedAt`, int64, versions 1+, tag 18519, default -1.
+        pub decided_at: i64,
         /// `CoordinatorEpoch`, int32, versions 0+.
         pub coordinator_epoch: i32,
         /// `TransactionVersion`, int8, versions 2+, default 0, ignorable.
         pub transaction_version: i8,
+    }
+
+    impl Default for WritableTxnMarker {
+        fn default() -> Self {
+            Self {
+                producer_id: 0,
+                producer_epoch: 0,
+                transaction_result: false,
+                topics: Default::default(),
+                decided_at: -1,
+                coordinator_epoch: 0,
+                transaction_version: 0,
+            }
+        }
     }
 
     impl Struct for WritableTxnMarker {
@@ -81,7 +97,13 @@ pub mod request {
             if version >= 2 {
                 value.transaction_version = reader.i8("WritableTxnMarker.TransactionVersion")?;
             }
-            reader.skip_tags("WritableTxnMarker")?;
+            let mut tags = reader.tags("WritableTxnMarker")?;
+            while let Some(tag) = tags.next(reader)? {
+                match tag {
+                    18519 => value.decided_at = reader.i64("WritableTxnMarker.DecidedAt")?,
+                    _ => tags.skip(reader)?,
+                }
+            }
             Ok(value)
         }
 
@@ -94,7 +116,13 @@ pub mod request {
             if version >= 2 {
                 writer.i8(self.transaction_version);
             }
-            writer.empty_tags();
+            let count = writer.begin_tags();
+            if self.decided_at != -1 {
+                let start = writer.begin_tag(&count, 18519);
+                writer.i64(self.decided_at);
+                writer.end_tag(start);
+            }
+
             Ok(())
         }
     }
