@@ -14,8 +14,7 @@ pub enum RestoredMetadata {
     SameOrigin,
     /// Also metadata that was created anew, with other topics, users and ACLs.
     AnyOrigin,
-    /// Like `AnyOrigin`, but not metadata that lacks a restore which was declared earlier. The
-    /// operator has chosen the quorum, and not these logs, which may come from a drill.
+    /// See [`HistoryStamp::rejoined_quorum`].
     RejoinedQuorum,
 }
 
@@ -38,13 +37,12 @@ pub fn declare_restore<'a>(
     for path in &declared {
         LogDirectory::reset_history(disk, path, |previous| {
             let previous = previous.as_deref().and_then(HistoryStamp::parse);
-            let mut stamp = HistoryStamp::declared_restore(previous, now);
-            if metadata != RestoredMetadata::SameOrigin {
-                stamp.origin = None;
-            }
-            if let (RestoredMetadata::RejoinedQuorum, Some(previous)) = (metadata, previous) {
-                stamp.declared_rollback = previous.declared_rollback;
-            }
+            let declared = HistoryStamp::declared_restore(previous, now);
+            let stamp = match metadata {
+                RestoredMetadata::SameOrigin => declared,
+                RestoredMetadata::AnyOrigin => declared.with_any_origin(),
+                RestoredMetadata::RejoinedQuorum => HistoryStamp::rejoined_quorum(previous, now),
+            };
             stamp.to_string()
         })?;
     }

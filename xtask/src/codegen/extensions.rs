@@ -4,7 +4,7 @@ use super::Files;
 
 /// The fields that are added to each request, and the text that follows them. Tags start at "HW" in
 /// ASCII, far above those that Kafka assigns.
-const REQUEST_FIELDS: [(&str, &str, &str); 9] = [
+const REQUEST_FIELDS: [(&str, &str, &str); 10] = [
     (
         "alter_partition",
         "  WaitsForElr bool 0+ tag=18519@0+\n",
@@ -33,6 +33,11 @@ const REQUEST_FIELDS: [(&str, &str, &str); 9] = [
         END_OF_REQUEST,
     ),
     ("offset_for_leader_epoch", REMOVAL_FIELDS, END_OF_REQUEST),
+    (
+        "write_txn_markers",
+        "    DecidedAt int64 1+ tag=18519@1+ default=-1\n",
+        "    CoordinatorEpoch ",
+    ),
     (
         "write_txn_markers",
         "  KeepsPositions bool 1+ tag=18519@1+\n",
@@ -82,6 +87,7 @@ const HEARTBEAT_FIELDS: &str = "  LogEnds []LogEnd 0+ tag=18519@0+
 const REGISTRATION_FIELDS: &str = "  HistoryStamp string 0+ tag=18519@0+
   DirectoryEpochs []int64 0+ tag=18520@0+
   CrashedEpoch int64 0+ tag=18521@0+ default=-1
+  Lineage string 0+ tag=18522@0+
 ";
 
 const REMOVAL_FIELDS: &str = "      EndOffset int64 4+ tag=18519@4+ default=-1 ignorable

@@ -31,7 +31,7 @@ impl MetadataListener for Broker {
     }
 
     fn check_metadata(&self, image: &Image) -> Result<(), String> {
-        self.lifecycle.check_origin(image)
+        self.lifecycle.check_history(image)
     }
 
     fn on_metadata(&self, cx: &mut Context<'_>, image: Image, delta: &Delta) {

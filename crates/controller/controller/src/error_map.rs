@@ -22,7 +22,7 @@ impl ToErrorCode for RegistrationError {
             }
             Self::NoDirectories
             | Self::OtherOrigin
-            | Self::UnknownRestore
+            | Self::ForkedDirectories
             | Self::ReservedDirectory(_)
             | Self::DuplicateDirectory(_)
             | Self::DirectoryOfAnotherBroker(..) => ErrorCode::InvalidRegistration,

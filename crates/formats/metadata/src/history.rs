@@ -40,7 +40,7 @@ pub struct Term {
 pub struct HistoryStamp {
     /// The number of the latest rollback that the broker knows, or 0. A declaration raises it.
     pub rollback: LeaderEpoch,
-    /// `None` if the operator has declared a restore.
+    /// `None` if the operator has declared that the logs were restored.
     applied: Option<AppliedMetadata>,
     /// When the operator declared a restore, or `NONE`.
     pub declared_at: Timestamp,
@@ -89,6 +89,34 @@ impl HistoryStamp {
         }
     }
 
+    /// Like [`Self::declared_restore`], for a node that rejoins a quorum of any origin. The
+    /// operator has not chosen these logs, so the stamp still shows if they come from a drill.
+    #[must_use]
+    pub fn rejoined_quorum(previous: Option<Self>, now: Timestamp) -> Self {
+        let declared = Self::declared_restore(previous, now);
+        match previous.filter(|it| it.applied.is_some()) {
+            Some(previous) => Self {
+                rollback: declared.rollback,
+                declared_at: now,
+                ..previous
+            },
+            None => declared.with_any_origin(),
+        }
+    }
+
+    /// Lets a declared restore continue with metadata that was created anew.
+    #[must_use]
+    pub fn with_any_origin(self) -> Self {
+        Self {
+            origin: None,
+            ..self
+        }
+    }
+
+    fn has_rejoined(self) -> bool {
+        self.applied.is_some() && self.declared_at != Timestamp::NONE
+    }
+
     /// Returns whether `text` is the stamp that `cluster declare-restore` writes.
     #[must_use]
     pub fn declares_restore(text: &str) -> bool {
@@ -101,16 +129,19 @@ impl HistoryStamp {
         let fields = Vec::from_iter(text.split(' '));
         let (rollback, fields) = fields.split_first()?;
         let rollback = parse_rollback(rollback)?;
+        let (rejoined_at, fields) = match fields {
+            ["rejoined", at, rest @ ..] => (Timestamp(at.parse().ok()?), rest),
+            _ => (Timestamp::NONE, fields),
+        };
         let (applied, declared_at, origin, declared_rollback) = match fields {
             ["restored", at, rest @ ..] => (None, Timestamp(at.parse().ok()?), rest.first(), None),
-            ["rejoined", at, number, ..] => (None, Timestamp(at.parse().ok()?), None, Some(number)),
             [origin, number, id, epoch, offset, rest @ ..] => {
                 let applied = AppliedMetadata {
                     term_number: number.parse().ok()?,
                     position: parse_position(epoch, offset)?,
                     term_id: id.parse().ok()?,
                 };
-                (Some(applied), Timestamp::NONE, Some(origin), rest.first())
+                (Some(applied), rejoined_at, Some(origin), rest.first())
             }
             _ => return None,
         };
@@ -128,9 +159,6 @@ impl fmt::Display for HistoryStamp {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (rollback, declared) = (self.rollback, self.declared_rollback);
         let Some(applied) = self.applied else {
-            if declared > LeaderEpoch(0) {
-                return write!(f, "{rollback} rejoined {} {declared}", self.declared_at.0);
-            }
             write!(f, "{rollback} restored {}", self.declared_at.0)?;
             return self.origin.iter().try_for_each(|it| write!(f, " {it}"));
         };
@@ -140,10 +168,11 @@ impl fmt::Display for HistoryStamp {
             applied.term_id,
         );
         let Position { epoch, offset } = applied.position;
-        write!(
-            f,
-            "{rollback} {origin} {number} {id} {epoch} {offset} {declared}"
-        )
+        write!(f, "{rollback} ")?;
+        if self.has_rejoined() {
+            write!(f, "rejoined {} ", self.declared_at.0)?;
+        }
+        write!(f, "{origin} {number} {id} {epoch} {offset} {declared}")
     }
 }
 
@@ -207,10 +236,14 @@ impl Image {
     pub fn check_stamp(&self, stamp: HistoryStamp) -> StampCheck {
         if let Some((expected, found)) = stamp.origin.zip(self.origin())
             && expected != found
+            && !stamp.has_rejoined()
         {
             return StampCheck::OtherOrigin { expected, found };
         }
-        match (stamp.applied, self.origin()) {
+        match (
+            stamp.applied.filter(|_| !stamp.has_rejoined()),
+            self.origin(),
+        ) {
             (Some(_), None) => StampCheck::Contained,
             _ if !self.may_know_rollback(stamp.declared_rollback) => StampCheck::UnknownRestore,
             _ if stamp.rollback > self.last_rollback() => StampCheck::NewRollback,
@@ -221,6 +254,12 @@ impl Image {
             _ if stamp.rollback < self.last_rollback() => StampCheck::RecordedRollback,
             _ => StampCheck::NewRollback,
         }
+    }
+
+    /// Returns whether a broker has applied changes to a copy of this metadata that it lacks.
+    #[must_use]
+    pub fn lacks_applied_changes(&self, stamp: HistoryStamp) -> bool {
+        stamp.origin == self.origin() && stamp.applied.is_some_and(|it| !self.may_contain(it))
     }
 
     fn may_contain(&self, applied: AppliedMetadata) -> bool {

@@ -187,11 +187,11 @@ impl Image {
 
     /// Returns whether `number` is 0, a rollback of this history, or older than the kept ones.
     pub(crate) fn may_know_rollback(&self, number: LeaderEpoch) -> bool {
-        let is_trimmed = || {
-            self.rollbacks().count() == ROLLBACKS_KEPT
-                && self.rollbacks().all(|it| it.number > number)
-        };
-        number == LeaderEpoch(0) || self.rollbacks().any(|it| it.number == number) || is_trimmed()
+        number == LeaderEpoch(0) || {
+            let kept = self.recent_rollbacks();
+            kept.iter().any(|it| it.number == number)
+                || kept.len() == ROLLBACKS_KEPT && number < kept[0].number
+        }
     }
 
     /// Returns the time of the latest rollback, or `NONE`.

@@ -76,6 +76,7 @@ pub struct LogDirectory {
     directory_id: DirectoryId,
     restart: Restart,
     last_run: Option<LastRun>,
+    lineage: String,
     /// The broker epoch in the running marker.
     marked_epoch: AtomicI64,
     pending_registration: Option<String>,
@@ -155,7 +156,7 @@ impl LogDirectory {
             false => Restart::detect(&*disk, path, &previous, boot.as_deref(), has_logs)?,
         };
         let mut warnings = Vec::from_iter(replaced_files_warning(path, restart));
-        let last_run = LastRun::load_and_update(&*disk, path, &previous, restart)?;
+        let (last_run, lineage) = LastRun::load_and_update(&*disk, path, &previous, restart)?;
         restart.begin_run(&*disk, path, boot.as_deref(), previous.is_foreign())?;
         let registration = pending_registration::read(&*disk, path, restart)?;
         let new_logs = NewLogs::load(&*disk, path, restart)?;
@@ -193,6 +194,7 @@ impl LogDirectory {
         }
         Ok(Self {
             last_run,
+            lineage,
             environment: Arc::new(environment),
             directory_id,
             restart,

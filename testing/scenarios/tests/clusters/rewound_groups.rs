@@ -171,6 +171,10 @@ fn group_follows_rewind_that_metadata_has_lost() {
     start_on(fixture, 2, "/empty");
     (0..3).for_each(|_| write(fixture, 2));
     restore(fixture, &[metadata]);
+    // The metadata does not know the new disk, which could also be that of a clone.
+    let (directories, now) = (["/empty".into()], fixture.cluster.simulation.wall());
+    let metadata = node::RestoredMetadata::SameOrigin;
+    node::declare_restore(&fixture.disk(2), &directories, metadata, now).unwrap();
     recover(fixture);
     assert_eq!(committed_offset(fixture).0, 0);
 }

@@ -113,9 +113,72 @@ fn stop_and_back_up(fixture: &mut Fixture, layout: Layout) -> impl Fn(&mut Fixtu
     }
 }
 
+#[track_caller]
+fn assert_is_rejected(fixture: &mut Fixture, member: usize) {
+    fixture.wait_until("the exit", |it| it.exit_reason(member).is_some());
+    let reason = fixture.cluster.reap_exited_node(member).expect("exited");
+    assert!(reason.contains("drill"), "{reason}");
+}
+
+#[test]
+fn disk_of_a_clone_from_snapshots_is_rejected() {
+    // Only a declaration tells a snapshot from the disk of a broker that has crashed since.
+    for is_declared in [false, true] {
+        let setup = setups().next().unwrap();
+        let fixture = &mut start_ledger(1, setup, "");
+        fixture.run_for_secs(10);
+        let snapshots = [0, 1, 2, 3].map(|member| fixture.disk(member).copy());
+        write(fixture, 1);
+        if is_declared {
+            (0..4).for_each(|member| fixture.cluster.crash(member, Crash::Process));
+        }
+        let restore_original = stop_and_back_up(fixture, setup.layout);
+        (0..4).for_each(|member| fixture.disk(member).restore(&snapshots[member]));
+        if is_declared {
+            (1..4).for_each(|member| fixture.declare_restore(member));
+        }
+        fixture.start_nodes();
+        fixture.run_for_secs(30);
+        (0..4).rev().for_each(|member| fixture.stop_node(member));
+        let clone_disk = fixture.disk(1).copy();
+
+        restore_original(fixture);
+        fixture.disk(1).restore(&clone_disk);
+        fixture.start_nodes();
+        assert_is_rejected(fixture, 1);
+    }
+}
+
+#[test]
+fn one_volume_of_a_clone_is_rejected() {
+    let setup = setups().next().unwrap();
+    let fixture = &mut start_ledger(1, setup, "");
+    start_on(fixture, 1, "/data,/second");
+    let restore_backup = stop_and_back_up(fixture, setup.layout);
+    let restart = |fixture: &mut Fixture| {
+        recover(fixture);
+        stop_and_back_up(fixture, setup.layout)
+    };
+    drop(restart(fixture));
+    let restore_original = restart(fixture);
+    restore_backup(fixture);
+    drop(restart(fixture));
+    let stamp = "/second/.highwater-history".as_ref();
+    let clone_stamp = fixture.disk(1).read(stamp).unwrap();
+
+    restore_original(fixture);
+    fixture
+        .disk(1)
+        .write_atomically(stamp, &clone_stamp)
+        .unwrap();
+    fixture.start_nodes();
+    assert_is_rejected(fixture, 1);
+}
+
 #[test]
 fn disk_of_a_drill_replaces_intact_replicas_only_if_it_is_declared() {
-    for (setup, is_declared) in setups().flat_map(|it| [(it, false), (it, true)]) {
+    for (setup, case) in setups().flat_map(|it| [0, 1, 2].map(|case| (it, case))) {
+        let (is_drill_declared, is_declared) = (case > 0, case == 2);
         let fixture = &mut start_ledger(1, setup, "");
         let restore_backup = stop_and_back_up(fixture, setup.layout);
         recover(fixture);
@@ -124,7 +187,9 @@ fn disk_of_a_drill_replaces_intact_replicas_only_if_it_is_declared() {
         let own_disk = fixture.disk(1).copy();
 
         restore_backup(fixture);
-        (fixture.first_broker..4).for_each(|member| fixture.declare_restore(member));
+        if is_drill_declared {
+            (fixture.first_broker..4).for_each(|member| fixture.declare_restore(member));
+        }
         recover(fixture);
         write(fixture, 2);
         (0..4).rev().for_each(|member| fixture.stop_node(member));
@@ -133,10 +198,8 @@ fn disk_of_a_drill_replaces_intact_replicas_only_if_it_is_declared() {
         restore_original(fixture);
         fixture.disk(1).restore(&drill_disk);
         fixture.start_nodes();
-        fixture.wait_until("the exit", |it| it.exit_reason(1).is_some());
-        let reason = fixture.cluster.reap_exited_node(1).unwrap();
+        assert_is_rejected(fixture, 1);
         fixture.run_for_secs(30);
-        assert!(reason.contains("drill"), "{reason}");
         assert!(!has_unaccepted_rollback(fixture));
         // The partition may wait for its last complete replica.
         if let Some(member) = leader(fixture) {
@@ -147,8 +210,7 @@ fn disk_of_a_drill_replaces_intact_replicas_only_if_it_is_declared() {
         let metadata = node::RestoredMetadata::RejoinedQuorum;
         node::declare_restore(&fixture.disk(1), &directories, metadata, now).unwrap();
         fixture.start_node(1);
-        fixture.wait_until("the exit", |it| it.exit_reason(1).is_some());
-        fixture.cluster.reap_exited_node(1);
+        assert_is_rejected(fixture, 1);
         if is_declared {
             fixture.declare_restore(1);
             recover(fixture);
@@ -162,7 +224,7 @@ fn disk_of_a_drill_replaces_intact_replicas_only_if_it_is_declared() {
 }
 
 #[test]
-fn accepted_metadata_of_a_drill_is_a_rollback_for_the_original_brokers() {
+fn accepted_metadata_of_a_drill_is_rejected_or_rolled_back_by_the_original_brokers() {
     for setup in setups() {
         let fixture = &mut start_ledger(1, setup, "");
         let restore_backup = stop_and_back_up(fixture, setup.layout);
@@ -173,15 +235,23 @@ fn accepted_metadata_of_a_drill_is_a_rollback_for_the_original_brokers() {
 
         restore_backup(fixture);
         (fixture.first_broker..4).for_each(|member| fixture.declare_restore(member));
-        recover(fixture);
-        fixture.accept_rollback();
-        for (member, _) in &own_disks {
-            fixture.stop_node(*member);
+        // Only member 1 takes part in the drill.
+        for _ in 0..5 {
+            // Brokers ignore a ZooKeeper whose controller epoch is below theirs.
+            (0..2).rev().for_each(|member| fixture.stop_node(member));
+            (0..2).for_each(|member| fixture.start_node(member));
+            fixture.run_for_secs(30);
         }
+        fixture.accept_rollback();
+        fixture.stop_node(1);
         for (member, disk) in &own_disks {
             fixture.disk(*member).restore(disk);
         }
+        fixture.start_node(1);
+        assert_is_rejected(fixture, 1);
+        [2, 3].into_iter().for_each(|it| fixture.start_node(it));
+        fixture.wait_until("the rollback", |it| has_unaccepted_rollback(it));
+        fixture.declare_restore(1);
         assert_recovers_with(fixture, &[0, 1]);
-        assert!(has_unaccepted_rollback(fixture));
     }
 }

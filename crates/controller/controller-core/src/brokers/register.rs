@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use metadata::{
-    BrokerRegistration, Endpoint, FeatureRange, HistoryStamp, Image, Rollback, StampCheck,
+    BrokerRegistration, Endpoint, FeatureRange, HistoryStamp, Image, Lineage, Rollback, StampCheck,
     UnsupportedLevels,
 };
 use types::{BrokerEpoch, BrokerId, DirectoryId, IncarnationId, Offset, Timestamp};
@@ -44,6 +44,8 @@ pub struct StoredRuns {
     pub epochs: Vec<BrokerEpoch>,
     /// The latest of those runs that has ended before a shutdown began.
     pub crashed_epoch: Option<BrokerEpoch>,
+    /// The runs of the directory that has the registration's stamp.
+    pub lineage: Lineage,
 }
 
 impl BrokerRegistrationRequest {
@@ -121,8 +123,8 @@ pub enum RegistrationError {
     UnconfirmedBrokers,
     #[error("The broker's log directories belong to other metadata with the same cluster ID.")]
     OtherOrigin,
-    #[error("The broker's log directories were used after a restore that this metadata lacks.")]
-    UnknownRestore,
+    #[error("The broker's log directories were used with another copy of this metadata.")]
+    ForkedDirectories,
     #[error("The broker repeats a registration under which another process has already run.")]
     ObsoleteIncarnation,
     #[error("No directories specified in request")]
@@ -153,7 +155,7 @@ pub fn decide_register_broker(
     let same_incarnation =
         existing.filter(|existing| existing.incarnation_id == request.incarnation_id);
     let is_new_incarnation = same_incarnation.is_none();
-    let check = check_history(image, request.stamp)?;
+    let check = check_history(image, request)?;
     let rollback = request
         .stamp
         .filter(|_| check == StampCheck::NewRollback)
@@ -204,16 +206,20 @@ pub fn decide_register_broker(
 /// Compares a broker's stamp with the metadata. Fails if the operator must decide between them.
 fn check_history(
     image: &Image,
-    stamp: Option<HistoryStamp>,
+    request: &BrokerRegistrationRequest,
 ) -> Result<StampCheck, RegistrationError> {
-    let Some(stamp) = stamp else {
+    let Some(stamp) = request.stamp else {
         return Ok(StampCheck::Contained);
     };
     let is_declared = stamp.declared_at != Timestamp::NONE;
+    let is_forked = |runs: &StoredRuns| image.is_forked_from(request.id, stamp, &runs.lineage);
     match image.check_stamp(stamp) {
         // An epoch from this controller would hide from the real one that the broker is intact.
         StampCheck::OtherOrigin { .. } => Err(RegistrationError::OtherOrigin),
-        StampCheck::UnknownRestore => Err(RegistrationError::UnknownRestore),
+        StampCheck::UnknownRestore => Err(RegistrationError::ForkedDirectories),
+        _ if request.stored_runs.as_ref().is_some_and(is_forked) => {
+            Err(RegistrationError::ForkedDirectories)
+        }
         // The operator has accepted the metadata without this broker, possibly only for a drill.
         StampCheck::RecordedRollback if !is_declared && !image.has_unaccepted_rollback() => {
             Ok(StampCheck::NewRollback)

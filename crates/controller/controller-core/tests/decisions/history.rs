@@ -147,6 +147,7 @@ fn older_copy_is_detected_at_upgrade() {
         Some(controller_core::StoredRuns {
             epochs: vec![epoch],
             crashed_epoch: None,
+            lineage: metadata::Lineage::default(),
         })
     };
     for is_older in [false, true] {
@@ -204,6 +205,7 @@ fn empty_disk_is_detected_without_recorded_directories() {
     request.stored_runs = Some(controller_core::StoredRuns {
         epochs: vec![BrokerEpoch::NONE],
         crashed_epoch: None,
+        lineage: metadata::Lineage::default(),
     });
     simulation.register(&request);
     let history = simulation.image.directory_history(request.id);

@@ -12,7 +12,7 @@ use controller_core::{
     decide_register_controller, decide_unregister_broker, decide_unregister_controller,
 };
 use environment::Reply;
-use metadata::{Endpoint, FeatureRange, HistoryStamp, Image, SecurityProtocol};
+use metadata::{Endpoint, FeatureRange, HistoryStamp, Image, Lineage, SecurityProtocol};
 use metadata_store::{SessionEpoch, Store};
 use protocol::ErrorCode;
 use protocol::messages::allocate_producer_ids::{
@@ -190,6 +190,7 @@ fn stored_runs(request: &BrokerRegistrationRequest) -> Option<StoredRuns> {
         epochs: epochs.iter().copied().map(BrokerEpoch).collect(),
         crashed_epoch: Some(BrokerEpoch(request.crashed_epoch))
             .filter(|it| *it != BrokerEpoch::NONE),
+        lineage: Lineage::parse(&request.lineage),
     })
 }
 

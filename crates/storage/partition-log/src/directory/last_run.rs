@@ -2,7 +2,8 @@
 //!
 //! The controller records each run once it is stored here, so a directory that shows an earlier one
 //! is a copy. A start that never registers leaves the file unchanged. The file is not hidden, so
-//! that every copy of the logs includes it.
+//! that every copy of the logs includes it. It also has the directory's *lineage* of earlier runs,
+//! which the caller encodes.
 
 use std::path::Path;
 
@@ -35,19 +36,23 @@ pub struct LastRun {
 }
 
 impl LastRun {
-    /// Loads the file. Kafka and earlier releases do not write it, so it is first updated from
-    /// their markers, which the new run is about to replace.
+    /// Loads the file, and also returns the lineage. Kafka and earlier releases do not write it, so
+    /// it is first updated from their markers, which the new run is about to replace.
     pub(super) fn load_and_update(
         disk: &dyn Disk,
         directory: &Path,
         previous: &PreviousMarker,
         restart: Restart,
-    ) -> Result<Option<Self>, LogError> {
+    ) -> Result<(Option<Self>, String), LogError> {
         let content = read_if_present(disk, &directory.join(LAST_RUN_FILE))?.unwrap_or_default();
-        let stored = Self::parse(&String::from_utf8_lossy(&content));
+        let text = String::from_utf8_lossy(&content);
+        let stored = Self::parse(&text);
+        let lineage = find_property(&text, "lineage")
+            .unwrap_or_default()
+            .to_owned();
         if !previous.is_foreign() {
             // A start that ends before it has examined its logs must not hide their age.
-            return Ok(stored);
+            return Ok((stored, lineage));
         }
         let is_later = |epoch: &BrokerEpoch| {
             stored.is_none_or(|it| it.id.broker_epoch < *epoch && !restart.has_replaced_files())
@@ -55,7 +60,7 @@ impl LastRun {
         // The controller may have assigned a later epoch to a pending registration.
         let is_final = |_: &BrokerEpoch| !disk.exists(&directory.join(PENDING_REGISTRATION));
         let Some(broker_epoch) = previous.broker_epoch().filter(is_later).filter(is_final) else {
-            return Ok(stored);
+            return Ok((stored, lineage));
         };
         // That run is not known to have crashed.
         let run = Self {
@@ -66,11 +71,11 @@ impl LastRun {
             is_stopping: true,
             directory_count: 0,
         };
-        allow_shortage(run.write(disk, directory))?;
-        Ok(Some(run))
+        allow_shortage(run.write(disk, directory, &lineage))?;
+        Ok((Some(run), lineage))
     }
 
-    fn write(self, disk: &dyn Disk, directory: &Path) -> Result<(), LogError> {
+    fn write(self, disk: &dyn Disk, directory: &Path, lineage: &str) -> Result<(), LogError> {
         let path = directory.join(LAST_RUN_FILE);
         let content = write_properties(&[
             ("version", "1"),
@@ -78,6 +83,7 @@ impl LastRun {
             ("rollback", &self.id.rollback.to_string()),
             ("stopping", &self.is_stopping.to_string()),
             ("directories", &self.directory_count.to_string()),
+            ("lineage", lineage),
         ]);
         disk.write_atomically(&path, &content)
             .context(|| format!("writing {}", path.display()))
@@ -99,8 +105,8 @@ impl LastRun {
 
 impl DirectoryHandle {
     /// Durably replaces the file (blocking). Must not be called concurrently.
-    pub fn write_last_run(&self, run: LastRun) -> Result<(), LogError> {
-        run.write(self.disk(), self.path())
+    pub fn write_last_run(&self, run: LastRun, lineage: &str) -> Result<(), LogError> {
+        run.write(self.disk(), self.path(), lineage)
     }
 }
 
@@ -109,6 +115,12 @@ impl LogDirectory {
     #[must_use]
     pub fn last_run(&self) -> Option<RunId> {
         self.last_run.map(|it| it.id)
+    }
+
+    /// Returns the lineage that the directory had at startup.
+    #[must_use]
+    pub fn lineage(&self) -> &str {
+        &self.lineage
     }
 
     /// Returns the broker epoch of the previous run, if that has ended before a shutdown began.

@@ -271,7 +271,7 @@ fn epoch_of_earlier_release_survives_starts_without_registration() {
     fixture
         .directory()
         .handle()
-        .write_last_run(before_downgrade)
+        .write_last_run(before_downgrade, "")
         .unwrap();
     fixture.crash_machine(&mut Rng::new(1));
     let marker = b"version=1\nboot.id=earlier\nbroker.epoch=5\n";
@@ -329,11 +329,14 @@ fn last_run_reveals_a_missing_directory() {
         fixture
             .directory()
             .handle()
-            .write_last_run(partition_log::LastRun {
-                id,
-                is_stopping: true,
-                directory_count,
-            })
+            .write_last_run(
+                partition_log::LastRun {
+                    id,
+                    is_stopping: true,
+                    directory_count,
+                },
+                "",
+            )
             .unwrap();
         fixture.restart_clean();
         assert_eq!(

@@ -13,13 +13,23 @@ pub(super) fn load_stamp(replicas: &Replicas) -> Option<HistoryStamp> {
     stamps.filter_map(|text| HistoryStamp::parse(&text)).max()
 }
 
+fn fork_message(evidence: &str) -> String {
+    format!(
+        "the log directories were used with another copy of the cluster's metadata: {evidence}. No \
+         log was changed. If the directories or the controllers come from a drill or a clone, put \
+         the right ones back. If both are right, as after an undone restore, run `highwater \
+         cluster declare-restore FILE` with this broker's properties file: its logs may then \
+         replace those of the other replicas"
+    )
+}
+
 impl Lifecycle {
     pub(super) fn history_stamp(&self) -> Option<HistoryStamp> {
         *locked(&self.stamp)
     }
 
-    /// Returns an error message if `image` shares no history with the log directories.
-    pub(crate) fn check_origin(&self, image: &Image) -> Result<(), String> {
+    /// Returns an error message if `image` does not belong to the log directories.
+    pub(crate) fn check_history(&self, image: &Image) -> Result<(), String> {
         match self.history_stamp().map(|it| image.check_stamp(it)) {
             Some(StampCheck::OtherOrigin { expected, found }) => Err(format!(
                 "the log directories belong to the metadata history {expected}, but the \
@@ -30,25 +40,55 @@ impl Lifecycle {
                  --new-metadata FILE` with this broker's properties file to continue with their \
                  topics, users and ACLs"
             )),
+            Some(StampCheck::Contained | StampCheck::RecordedRollback) => {
+                self.check_other_stamps(image)
+            }
             _ => Ok(()),
         }
     }
 
-    /// Returns an error message if the log directories show a restore that the metadata lacks. The
-    /// image may be behind, so this only explains why the controller has rejected a registration.
-    pub(super) fn describe_unknown_restore(&self) -> Option<String> {
+    /// Fails if the metadata explains the newest stamp, but not that of another directory.
+    fn check_other_stamps(&self, image: &Image) -> Result<(), String> {
+        let is_current = || {
+            let own = image.broker(self.shared.id);
+            own.is_some_and(|it| it.incarnation_id == self.registration.incarnation)
+                && image.is_in_recorded_term()
+        };
+        let mut others = self.registration.other_stamps.iter();
+        let forked = others.find(|(_, stamp)| {
+            let check = image.check_stamp(*stamp);
+            matches!(check, StampCheck::NewRollback | StampCheck::UnknownRestore)
+                && image.lacks_applied_changes(*stamp)
+                && is_current()
+        });
+        forked.map_or(Ok(()), |(path, _)| {
+            let evidence = format!(
+                "{} has applied changes that the controllers lack",
+                path.display()
+            );
+            Err(fork_message(&evidence))
+        })
+    }
+
+    /// Returns an error message if the log directories were used with another copy of the
+    /// metadata. The image may be behind, so this only explains a rejected registration.
+    pub(super) fn describe_fork(&self) -> Option<String> {
         let (stamp, image) = (self.history_stamp()?, self.shared.image.load());
-        (image.check_stamp(stamp) == StampCheck::UnknownRestore).then(|| {
+        let evidence = if image.check_stamp(stamp) == StampCheck::UnknownRestore {
             format!(
-                "the log directories were used after restore number {}, which the controllers do \
-                 not know: their latest is {}. If they are a drill's copies, give this broker its \
-                 own. If they are its own, as after a start with a drill's controllers or an \
-                 undone restore, run `highwater cluster declare-restore FILE` with this broker's \
-                 properties file: its logs may then replace those of the other replicas",
+                "they know restore number {}, but the controllers' latest is {}",
                 stamp.declared_rollback,
                 image.last_rollback()
             )
-        })
+        } else if image.is_forked_from(self.shared.id, stamp, &self.registration.lineage) {
+            format!(
+                "they lack the end of this broker's run in epoch {}, which the controllers know",
+                image.directory_history(self.shared.id).run
+            )
+        } else {
+            return None;
+        };
+        Some(fork_message(&evidence))
     }
 
     /// Stamps the log directories with `image`, which must contain this broker's registration. A

@@ -67,12 +67,14 @@ impl Lifecycle {
             has_succeeded: Arc::default(),
         };
         let (shared, has_succeeded) = (Arc::clone(&self.shared), Arc::clone(&write.has_succeeded));
+        let registration = &self.registration;
+        let lineage = (registration.lineage).with_run(registration.incarnation, run.is_stopping);
         self.replicas.offload(cx, move |replicas, cx| {
             // Once the run is stored, no later start can recognize the substitutes.
             let mut is_complete = replicas.write_substitutes();
             let directories = is_complete.then(|| replicas.online_directories());
             for (_, directory) in directories.into_iter().flatten() {
-                if let Err(error) = directory.write_last_run(run) {
+                if let Err(error) = directory.write_last_run(run, &lineage.to_string()) {
                     tracing::warn!(%error,
                         "cannot record this run: an older copy of the directory may go unnoticed");
                     is_complete = false;

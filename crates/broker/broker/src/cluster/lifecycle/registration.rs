@@ -7,11 +7,12 @@
 //! previous broker epoch for an unclean shutdown (KIP-966).
 
 use std::collections::BTreeMap;
+use std::path::PathBuf;
 use std::time::Duration;
 
 use codec::Text;
 use environment::{CallError, Output};
-use metadata::Endpoint;
+use metadata::{Endpoint, HistoryStamp, Lineage};
 use partition_log::LogDirectory;
 use protocol::ErrorCode;
 use protocol::messages::broker_registration::{
@@ -46,6 +47,10 @@ pub(crate) struct Registration {
     last_run_epochs: BTreeMap<DirectoryId, BrokerEpoch>,
     /// The latest epoch in which any directory shows a crash, or `NONE`.
     crashed_epoch: BrokerEpoch,
+    /// The earlier runs of the directory with the newest stamp.
+    pub(super) lineage: Lineage,
+    /// The older stamps of the other directories, which the controller does not see.
+    pub(super) other_stamps: Vec<(PathBuf, HistoryStamp)>,
 }
 
 impl Registration {
@@ -82,12 +87,21 @@ impl Registration {
             );
         }
         let incarnation = previous_incarnation.unwrap_or(fresh);
+        let newest = directories
+            .iter()
+            .max_by_key(|it| (initial_stamp(it), it.last_run()));
         Self {
             incarnation,
             fingerprint: format!("{incarnation} {contents}"),
             endpoints,
             directories: ids,
             previous_epoch: previous_epoch(directories),
+            lineage: Lineage::parse(newest.map_or("", LogDirectory::lineage)),
+            other_stamps: directories
+                .iter()
+                .filter_map(|it| Some((it.path().to_owned(), initial_stamp(it)?)))
+                .filter(|(_, stamp)| Some(*stamp) != newest.and_then(initial_stamp))
+                .collect(),
             crashed_epoch: directories
                 .iter()
                 .filter_map(LogDirectory::crashed_epoch)
@@ -111,6 +125,10 @@ impl Registration {
 fn previous_epoch(directories: &[LogDirectory]) -> BrokerEpoch {
     let epochs = directories.iter().map(|it| it.restart().broker_epoch());
     epochs.min().unwrap_or(BrokerEpoch::NONE)
+}
+
+fn initial_stamp(directory: &LogDirectory) -> Option<HistoryStamp> {
+    HistoryStamp::parse(directory.initial_history_stamp()?)
 }
 
 impl Lifecycle {
@@ -166,6 +184,7 @@ impl Lifecycle {
             log_dirs,
             previous_broker_epoch: self.registration.previous_epoch.0,
             crashed_epoch: self.registration.crashed_epoch.0,
+            lineage: self.registration.lineage.to_string().into(),
             history_stamp: stamp.unwrap_or_default().into(),
         };
         let to = self
@@ -233,7 +252,7 @@ impl Lifecycle {
             }
             (Ok(Some(error)), _) if error != ErrorCode::NotController => {
                 if error == ErrorCode::InvalidRegistration
-                    && let Some(reason) = self.describe_unknown_restore()
+                    && let Some(reason) = self.describe_fork()
                 {
                     return cx.out.push(Output::Exit(reason));
                 }

@@ -33,6 +33,8 @@ pub mod request {
         pub directory_epochs: Vec<i64>,
         /// `CrashedEpoch`, int64, versions 0+, tag 18521, default -1.
         pub crashed_epoch: i64,
+        /// `Lineage`, string, versions 0+, tag 18522.
+        pub lineage: Text,
     }
 
     impl Default for BrokerRegistrationRequest {
@@ -50,6 +52,7 @@ pub mod request {
                 history_stamp: Default::default(),
                 directory_epochs: Default::default(),
                 crashed_epoch: -1,
+                lineage: Default::default(),
             }
         }
     }
@@ -90,6 +93,9 @@ pub mod request {
                     18521 => {
                         value.crashed_epoch =
                             reader.i64("BrokerRegistrationRequest.CrashedEpoch")?
+                    }
+                    18522 => {
+                        value.lineage = reader.text("BrokerRegistrationRequest.Lineage", true)?
                     }
                     _ => tags.skip(reader)?,
                 }
@@ -151,6 +157,11 @@ pub mod request {
             if self.crashed_epoch != -1 {
                 let start = writer.begin_tag(&count, 18521);
                 writer.i64(self.crashed_epoch);
+                writer.end_tag(start);
+            }
+            if !self.lineage.is_empty() {
+                let start = writer.begin_tag(&count, 18522);
+                writer.text("BrokerRegistrationRequest.Lineage", true, &self.lineage)?;
                 writer.end_tag(start);
             }
 
