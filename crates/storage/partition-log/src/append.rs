@@ -52,11 +52,18 @@ struct PreparedBatch<'a> {
     /// The encoded header, if it replaces the received one.
     patched_header: Option<[u8; HEADER_LEN]>,
     batch: &'a Batch,
+    marker: Option<EndTransactionMarker>,
 }
 
-impl PreparedBatch<'_> {
-    fn marker(&self) -> Option<EndTransactionMarker> {
-        self.header.is_control().then(|| parse_marker(self.batch))?
+impl<'a> PreparedBatch<'a> {
+    fn new(batch: &'a Batch, patched: Option<BatchHeader>) -> Self {
+        let header = patched.unwrap_or(*batch.header());
+        Self {
+            header,
+            patched_header: patched.map(|it| it.to_bytes()),
+            batch,
+            marker: header.is_control().then(|| parse_marker(batch)).flatten(),
+        }
     }
 }
 
@@ -81,11 +88,7 @@ impl PartitionLog {
             let header =
                 batch.header_with_timestamp(next, leader_epoch, timestamp_type, max_timestamp);
             next = header.next_offset();
-            prepared.push(PreparedBatch {
-                header,
-                patched_header: Some(header.to_bytes()),
-                batch,
-            });
+            prepared.push(PreparedBatch::new(batch, Some(header)));
         }
         self.append(&prepared, now)
     }
@@ -108,6 +111,9 @@ impl PartitionLog {
     /// Like [`Self::append_as_follower`], but keeps the batches that precede a failed roll or
     /// write. Their rollback could fail for the same reason, which would be a disk failure.
     pub fn append_by_segment(&mut self, batches: &[Batch], now: Now) -> Result<(), LogError> {
+        if batches.is_empty() {
+            return Ok(());
+        }
         // Only the next batch reveals a corrupt offset or epoch, so all are validated first.
         let prepared = self.prepare_replicated(batches)?;
         let mut rest = prepared.as_slice();
@@ -161,11 +167,7 @@ impl PartitionLog {
         if has_gap {
             self.mark_compacted()?;
         }
-        let prepared = batches.iter().map(|batch| PreparedBatch {
-            header: *batch.header(),
-            patched_header: None,
-            batch,
-        });
+        let prepared = batches.iter().map(|it| PreparedBatch::new(it, None));
         Ok(prepared.collect())
     }
 
@@ -245,7 +247,8 @@ impl PartitionLog {
         self.epochs().map(drop)
     }
 
-    /// Appends as many of `batches` as fit into the segment of the `first`, and returns that count.
+    /// Rolls if the `first` of `batches` needs that, appends those that fit into the active
+    /// segment, and returns their number.
     fn append_to_one_segment(
         &mut self,
         first: &BatchHeader,
@@ -341,7 +344,7 @@ impl PartitionLog {
         };
         if batches
             .iter()
-            .any(|it| it.marker().is_some_and(|it| !it.committed))
+            .any(|it| it.marker.is_some_and(|it| !it.committed))
         {
             // Without file descriptors, a written marker could be neither indexed nor rolled back.
             self.files.create(base, FileKind::TransactionIndex)?;
@@ -421,7 +424,7 @@ impl PartitionLog {
             }
             if header.has_producer()
                 && let Some(producers) = &mut self.producers
-                && let Some(aborted) = update_producers(producers, header, prepared.marker())
+                && let Some(aborted) = update_producers(producers, header, prepared.marker)
             {
                 self.append_aborted_transaction(&aborted)?;
             }

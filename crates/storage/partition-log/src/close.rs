@@ -64,7 +64,7 @@ impl PartitionLog {
         Ok(())
     }
 
-    /// Makes the files and markers match the state in memory, which the next start lacks.
+    /// Stores what is known only in memory: a torn write, holes, and whether the log was cleaned.
     fn prepare_close(&mut self) -> Result<(), LogError> {
         self.protect_active_segment()?;
         self.remove_torn_write()?;

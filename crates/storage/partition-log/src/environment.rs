@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::time::Duration;
+use std::time::{Duration, UNIX_EPOCH};
 
 use environment::File;
 use fail_stop::Mutex;
@@ -20,6 +20,7 @@ pub(crate) use checkpoints::{
     RECOVERY_POINTS,
 };
 
+use crate::copy_identity::Volumes;
 use crate::directory::departures::Departures;
 use crate::directory::history::StampFile;
 use crate::directory::identity::{Identity, verify_directory_id};
@@ -47,6 +48,9 @@ pub(crate) struct DirectoryState {
     pub(crate) stamp: StampFile,
     /// Whether Kafka or an earlier release is known to have used the directory last.
     pub(crate) is_imported: bool,
+    pub(crate) volumes: Volumes,
+    /// The seconds and nanoseconds at which an earlier run last wrote the recovery points.
+    pub(crate) checkpointed_at: Option<(i64, i64)>,
     pub(crate) removed_replicas: RemovedReplicas,
     /// Topic IDs of recently created logs.
     pub(crate) new_logs: NewLogs,
@@ -73,7 +77,14 @@ impl DirectoryState {
         checkpoints: Checkpoints,
         cleaner_offsets: CheckpointFile,
     ) -> Self {
+        let volumes = Volumes::load(&**files.disk(), &path);
+        // Each checkpoint is a new file.
+        let checkpoint = files.disk().file_id(&path.join(RECOVERY_POINTS)).ok();
+        let checkpointed_at = checkpoint
+            .and_then(|it| it.created_at?.duration_since(UNIX_EPOCH).ok())
+            .map(|it| (it.as_secs().cast_signed(), it.subsec_nanos().into()));
         Self {
+            checkpointed_at,
             file_cache: files,
             path,
             identity: Mutex::new(identity),
@@ -85,6 +96,7 @@ impl DirectoryState {
             departures: Departures::default(),
             stamp: StampFile::default(),
             is_imported: false,
+            volumes,
             removed_replicas: RemovedReplicas::default(),
             new_logs: NewLogs::default(),
             recent_logs: RecentLogs::default(),

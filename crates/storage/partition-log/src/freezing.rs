@@ -121,11 +121,16 @@ impl PartitionLog {
             // The name of an empty segment may be the only record of the next offset.
             None => len > 0 || base > self.log_end,
             Some((_, segment)) if len == segment.size || self.torn_segment == Some(base) => false,
-            Some((index, _)) => {
+            Some((index, segment)) => {
                 let found = self.readable_batches_within(base, len, Offset::MAX)?;
                 // The length proves nothing: an older version of a compacted segment is longer, and
                 // so is a segment under repair.
-                found.end > self.segment_end(index) || self.is_other_branch(&found)?
+                found.end > self.segment_end(index)
+                    || self.is_other_branch(&found)?
+                    || match segment.first_crc.filter(|_| base >= self.cleaned_end()) {
+                        Some(crc) => self.has_other_first_batch(base, len, crc)?,
+                        None => false,
+                    }
             }
         };
         if is_unknown {

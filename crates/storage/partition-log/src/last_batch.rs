@@ -12,6 +12,7 @@ use crate::files::LogFiles;
 use crate::log::PartitionLog;
 use crate::names::{FileKind, file_name};
 use crate::segment::Segment;
+use crate::segment_list::SegmentList;
 
 const LINE_PREFIX: &str = "last ";
 
@@ -129,18 +130,14 @@ impl PartitionLog {
             })
     }
 
-    /// Compares the segments that have their `listed_size` with a segment `list`, and returns those
-    /// that are older versions.
-    pub(crate) fn load_last_batches(
-        &mut self,
-        list: &str,
-        listed_size: impl Fn(Offset) -> Option<u64>,
-    ) -> Vec<Offset> {
+    /// Compares the segments that have their listed size with `list`, and returns those that are
+    /// older versions.
+    pub(crate) fn load_last_batches(&mut self, list: &SegmentList) -> Vec<Offset> {
         let mut replaced = Vec::new();
         for (base, batch) in list.lines().filter_map(parse_line) {
             let Some((index, _)) = self
                 .segment_at(base)
-                .filter(|(_, it)| listed_size(base) == Some(it.size))
+                .filter(|(_, it)| list.size_of(base) == Some(it.size))
             else {
                 continue;
             };

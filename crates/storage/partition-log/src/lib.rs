@@ -37,6 +37,7 @@ mod extent;
 mod file_cache;
 mod file_checks;
 mod files;
+mod first_batch;
 mod flush;
 mod former_branch;
 mod freezing;

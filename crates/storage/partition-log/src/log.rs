@@ -35,6 +35,8 @@ use crate::tail_copy::TailCopy;
 pub struct Recovery {
     /// Another partition or topic whose files were in the log's directory, and are now a stray.
     pub foreign_owner: Option<ForeignOwner>,
+    /// The stray with the segments that had other records than this log wrote there.
+    pub foreign_segments: Option<PathBuf>,
     /// Whether the directory had another topic ID, and is now a stray.
     pub had_other_topic: bool,
     /// The stray from which the log was reinstated.
@@ -195,6 +197,7 @@ pub struct PartitionLog {
     pub(crate) previous_segments: Vec<Offset>,
     pub(crate) lost_files: LostFiles,
     pub(crate) own_copy: Option<CopyIdentity>,
+    pub(crate) was_copied: bool,
     /// The segment whose file still ends with a part of a failed write.
     pub(crate) torn_segment: Option<Offset>,
     /// The segments and positions at which [`Self::check_for_hole`] has found zeros.
@@ -213,6 +216,8 @@ pub struct PartitionLog {
     /// Whether the log was opened at a checkpointed offset that its own files did not confirm.
     pub(crate) has_unconfirmed_start: bool,
     pub(crate) segment_list_version: ListVersion,
+    /// The listed checksums of the first batches of lost segments, whose files may be put back.
+    pub(crate) missing_first_crcs: Vec<(Offset, u32)>,
 }
 
 /// State for appending to the active segment.
@@ -488,6 +493,7 @@ impl PartitionLog {
             previous_segments: Vec::new(),
             lost_files: LostFiles::None,
             own_copy: None,
+            was_copied: false,
             torn_segment: None,
             holes: Vec::new(),
             has_older_segment: false,
@@ -496,6 +502,7 @@ impl PartitionLog {
             marked_cleaned_end: None,
             has_remote_marker: false,
             marked_start: Offset::ZERO,
+            missing_first_crcs: Vec::new(),
             has_unconfirmed_start: false,
             segment_list_version: ListVersion::default(),
         }

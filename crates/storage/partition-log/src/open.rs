@@ -72,17 +72,16 @@ impl PartitionLog {
             .iter()
             .find(|it| it.name == NEEDS_RECOVERY_MARKER);
         let restart = marker.map_or(restart, |it| restart.after_postponement(it));
-        let orphans = log.load_files(&mut listing, restart, now.wall)?;
+        let orphans = log.load_files(&listing, now.wall)?;
+        let foreign_segments = log.load_segment_list(&mut listing, restart, expected, now)?;
+        log.was_copied = log.is_other_copy(&listing.entries);
         let is_former_branch = log.is_former_branch(expected.branches)?;
         if is_former_branch {
             expected.end_policy = expected.end_policy.max(EndPolicy::TruncateMissing);
         }
-        let (start, ignored_start) = match log.adopt_returned_segments(
-            &mut listing,
-            expected.stray_percent_max,
-            restart,
-            now,
-        )? {
+        let percent_max = expected.stray_percent_max;
+        let adopted = log.adopt_returned_segments(&mut listing, percent_max, restart, now)?;
+        let (start, ignored_start) = match adopted {
             Some(start) => (start, None),
             None => log.choose_start(&listing, restart, is_former_branch)?,
         };
@@ -93,11 +92,17 @@ impl PartitionLog {
         } = log.load_offsets(&listing, start, restart, expected, now)?;
         recovery.ignored_start = ignored_start;
         recovery.had_lost_files = had_lost_files;
+        recovery.foreign_segments = foreign_segments;
         log.mark_lost_segments(&listing)?;
         if listing.has(CORRUPT_RANGES_FILE) {
             allow_shortage(log.save_corrupt_ranges())?;
         }
         let end = log.check_expectation(expected, recorded_end, &mut recovery, now)?;
+        // A backup or a machine crash can also bring deleted records back.
+        let is_edited = !log.was_copied && !log.has_lost_files() && restart != Restart::Unclean;
+        if let Some(former_start) = ignored_start.filter(|_| is_edited) {
+            log.copy_undeleted_records(former_start, percent_max, now)?;
+        }
         recovery.deleted_offsets = log.restored_offsets_below_start(restart);
         log.check_for_older_segment(&listing.listed)?;
         log.finish_open(&listing, &orphans, has_lost_indexes, end, now)?;
@@ -141,8 +146,7 @@ impl PartitionLog {
     /// Loads the segments and markers, and returns the files that have no matching `.log` file.
     fn load_files(
         &mut self,
-        listing: &mut DirectoryListing,
-        restart: Restart,
+        listing: &DirectoryListing,
         now: Timestamp,
     ) -> Result<Vec<(Offset, FileKind)>, LogError> {
         let entries = &listing.entries;
@@ -159,7 +163,6 @@ impl PartitionLog {
         }
         if !self.files.is_metadata_log() {
             self.load_start_marker(entries)?;
-            listing.listed = self.load_segment_list(listing, restart)?;
         }
         Ok(orphans)
     }
@@ -180,7 +183,7 @@ impl PartitionLog {
                 && !listing.has(CHANGED_FILES_MARKER),
             percent_max: expected.stray_percent_max,
         };
-        let superseded = self.discard_superseded(&listing.listed, set_aside, now)?;
+        let superseded = self.discard_superseded(&listing.listed, set_aside.percent_max, now)?;
         let checkpointed = self.files.environment.log_offsets(&self.files.partition);
         let lost_prefix = self.load_start_offset(start, listing, now.wall)?;
         self.move_start_marker(self.log_start_offset())?;
@@ -410,7 +413,9 @@ impl PartitionLog {
                 let file = self.files.open(segment.base, FileKind::Log)?;
                 let first =
                     HeaderScan::new(file, segment.size).read_at(0, segment.base, segment.base)?;
-                segment.first_timestamp = first.ok().map(|header| header.max_timestamp);
+                if let Ok(header) = first {
+                    segment.note_first_batch(&header);
+                }
             }
         }
         self.writer = Some(AppendState::default());
@@ -430,6 +435,7 @@ impl PartitionLog {
         let (base, size) = (segment.base, segment.size);
         let mut rebuilt = Segment::new(base, segment.created_at);
         rebuilt.transaction_index_bytes = segment.transaction_index_bytes;
+        rebuilt.first_crc = segment.first_crc;
         rebuilt.has_unflushed_aborts = segment.has_unflushed_aborts;
         let mut scan = HeaderScan::new(self.files.open(base, FileKind::Log)?, size);
         let mut expected = base;

@@ -1,5 +1,5 @@
-//! The `owner.TOPIC_ID.INDEX.DIRECTORY_ID` marker, which names the partition that a log was created
-//! for, and the log directory in which it was last opened.
+//! The `owner.TOPIC_ID.INDEX.DIRECTORY_ID.VOLUME.COPY` marker, which names the partition that a log
+//! was created for, and the directory and the [copy](crate::copy_identity) that were last opened.
 //!
 //! Kafka's `partition.metadata` has only the topic ID, so it does not reveal the directory of
 //! another partition of the same topic. The marker is an empty file, and needs no flush: a log
@@ -16,6 +16,7 @@ use std::path::Path;
 use environment::{Disk, Entry};
 use types::{DirectoryId, PartitionIndex, Timestamp, TopicId, TopicPartition};
 
+use crate::copy_identity::CopyIdentity;
 use crate::directory::LogDirectory;
 use crate::directory::strays::{StrayReason, mark_stray};
 use crate::error::{IoContext as _, LogError};
@@ -44,11 +45,12 @@ impl fmt::Display for ForeignOwner {
     }
 }
 
-fn marker_name(topic_id: TopicId, index: PartitionIndex, directory: DirectoryId) -> String {
-    format!("{PREFIX}{topic_id}.{index}.{directory}")
+/// Returns the start of the name that all copies of a log in one log directory share.
+fn marker_prefix(topic_id: TopicId, index: PartitionIndex, directory: DirectoryId) -> String {
+    format!("{PREFIX}{topic_id}.{index}.{directory}.")
 }
 
-fn parse_marker_name(entry: &Entry) -> Option<(TopicId, PartitionIndex)> {
+pub(crate) fn parse_marker_name(entry: &Entry) -> Option<(TopicId, PartitionIndex)> {
     let mut fields = entry.name.strip_prefix(PREFIX)?.split('.');
     Some((
         fields.next()?.parse().ok()?,
@@ -103,17 +105,25 @@ impl LogDirectory {
         topic_id: TopicId,
         source: DirectoryId,
     ) -> bool {
-        let marker = marker_name(topic_id, partition.partition, source);
+        let prefix = marker_prefix(topic_id, partition.partition, source);
+        let list = || self.disk().list(&self.path().join(partition.to_string()));
         source != self.id()
-            && self
-                .disk()
-                .exists(&self.path().join(partition.to_string()).join(marker))
+            && list().is_ok_and(|entries| entries.iter().any(|it| it.name.starts_with(&prefix)))
     }
 }
 
 impl LogFiles {
-    pub(crate) fn owner_marker_name(&self, topic_id: TopicId) -> String {
-        marker_name(topic_id, self.partition.partition, self.environment.id())
+    /// `copy` is the [number](crate::copy_identity::copy_number) of `partition.metadata`.
+    pub(crate) fn owner_marker_name(&self, topic_id: TopicId, copy: u128) -> String {
+        let (prefix, volume) = (
+            self.owner_marker_prefix(topic_id),
+            self.environment.volumes.current,
+        );
+        format!("{prefix}{volume}.{copy}")
+    }
+
+    fn owner_marker_prefix(&self, topic_id: TopicId) -> String {
+        marker_prefix(topic_id, self.partition.partition, self.environment.id())
     }
 }
 
@@ -146,6 +156,28 @@ impl PartitionLog {
         Ok(foreign)
     }
 
+    /// Returns whether the log's files were copied since it was last opened, and the rest of its
+    /// log directory was not.
+    pub(crate) fn is_other_copy(&self, entries: &[Entry]) -> bool {
+        let Some(topic_id) = self.topic_id else {
+            return false;
+        };
+        let (prefix, own) = (self.files.owner_marker_prefix(topic_id), self.copy_number());
+        let marked = entries.iter().filter_map(|it| {
+            let (volume, copy) = it.name.strip_prefix(&prefix)?.split_once('.')?;
+            Some((volume.parse::<u128>().ok()?, copy.parse::<u128>().ok()?))
+        });
+        let volumes = &self.files.environment.volumes;
+        let mut differs = marked.map(|(volume, copy)| {
+            volumes.exclude(volume) || volume == volumes.current && ![0, own].contains(&copy)
+        });
+        own != 0 && differs.next() == Some(true) && differs.all(|it| it)
+    }
+
+    fn copy_number(&self) -> u128 {
+        self.own_copy.as_ref().map_or(0, CopyIdentity::number)
+    }
+
     /// Marks a log that is being opened as this partition's. If it may come from another topic, it
     /// must be compared with the other replicas.
     pub(crate) fn claim(
@@ -170,7 +202,7 @@ impl PartitionLog {
         let Some(topic_id) = self.topic_id.filter(|_| !self.files.is_metadata_log()) else {
             return Ok(());
         };
-        let name = self.files.owner_marker_name(topic_id);
+        let name = self.files.owner_marker_name(topic_id, self.copy_number());
         if entries.iter().all(|it| it.name != name) {
             self.create_empty_marker(&name)?;
         }

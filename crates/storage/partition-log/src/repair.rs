@@ -18,6 +18,7 @@ use crate::error::{IoContext, LogError};
 use crate::log::PartitionLog;
 use crate::names::FileKind;
 use crate::scan::{BatchScan, HeaderScan};
+use crate::segment_list::flush_list;
 
 /// A repair that has been written and takes effect once its file is flushed.
 #[derive(Clone, Debug)]
@@ -397,7 +398,8 @@ impl PartitionLog {
             return Err(error);
         }
         self.save_corrupt_ranges()?;
-        self.save_segment_list()?;
+        // The former list would confirm the gap if a repaired segment were lost again.
+        flush_list(self.save_segment_list()?.filter(|_| is_complete))?;
         Ok(true)
     }
 
@@ -411,7 +413,7 @@ impl PartitionLog {
             .find(|segment| segment.base == base)
         {
             segment.size = segment.size.max(end);
-            segment.last_batch = None;
+            (segment.first_crc, segment.last_batch) = (None, None);
             // The indexes lack entries for the repaired range, so rebuild them on next use. The
             // active segment keeps its indexes, which are merely sparser there.
             segment.needs_index_rebuild |= last != Some(base);

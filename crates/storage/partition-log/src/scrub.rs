@@ -66,6 +66,8 @@ struct SliceResult {
     stopped_at: ScrubPosition,
     bytes: u64,
     is_corrupt: bool,
+    /// The checksum of the segment's first batch, if an intact slice has it.
+    first_crc: Option<u32>,
 }
 
 impl ScrubJob {
@@ -84,7 +86,7 @@ impl ScrubJob {
         let base = self.from.segment;
         let mut at = self.from;
         let mut scan = BatchScan::new(Arc::clone(&self.file), at.position, end);
-        let mut bytes = 0;
+        let (mut bytes, mut first_crc) = (0, None);
         let mut markers = self.markers();
         *markers = SliceTransactions::default();
         while bytes < self.bytes_max
@@ -114,8 +116,12 @@ impl ScrubJob {
                     stopped_at: at,
                     bytes,
                     is_corrupt: true,
+                    first_crc: None,
                 });
             };
+            if at.position == 0 {
+                first_crc = Some(header.crc);
+            }
             let size = header.size_in_bytes() as u64;
             bytes += size;
             at.position += size;
@@ -125,6 +131,7 @@ impl ScrubJob {
             stopped_at: at,
             bytes,
             is_corrupt: false,
+            first_crc,
         })
     }
 
@@ -285,6 +292,9 @@ impl PartitionLog {
         if let Some(checked) = checked
             && scrub.from.replacement_count == self.replacement_count
         {
+            if let Some(crc) = checked.first_crc {
+                self.check_first_batch(scrub.from.segment, crc)?;
+            }
             let offsets = scrub.from.next_offset..checked.stopped_at.next_offset;
             match self.verify_transaction_index(scrub.from.segment, &offsets, &scrub.markers()) {
                 // The next pass tries again.

@@ -40,6 +40,9 @@ pub(crate) struct Segment {
     pub(crate) last_append_time: Timestamp,
     /// Max timestamp of the first batch, from which `segment.ms` counts. `None` until it is read.
     pub(crate) first_timestamp: Option<Timestamp>,
+    /// Checksum of the first batch. `None` unless this run has indexed or scrubbed the batch, or
+    /// has found it in the segment list.
+    pub(crate) first_crc: Option<u32>,
     /// Largest timestamp in the segment. `None` until it is read.
     pub(crate) max_timestamp: Option<MaxTimestamp>,
     /// `None` unless this run has indexed the batch, or has found it in the segment list.
@@ -66,6 +69,7 @@ impl Segment {
             created_at: now,
             last_append_time: now,
             first_timestamp: None,
+            first_crc: None,
             max_timestamp: Some(MaxTimestamp {
                 timestamp: Timestamp::NONE,
                 offset: base,
@@ -116,12 +120,17 @@ impl Segment {
         u32::try_from(offset - self.base).unwrap_or(u32::MAX)
     }
 
+    pub(crate) fn note_first_batch(&mut self, header: &BatchHeader) {
+        self.first_timestamp.get_or_insert(header.max_timestamp);
+        self.first_crc.get_or_insert(header.crc);
+    }
+
     /// Updates the size and the indexes for a batch that was written at the end of the segment.
     pub(crate) fn index_batch(&mut self, header: &BatchHeader, config: &LogConfig) {
         let position = self.size;
         let bytes = header.size_in_bytes() as u64;
-        if self.first_timestamp.is_none() && position == 0 {
-            self.first_timestamp = Some(header.max_timestamp);
+        if position == 0 {
+            self.note_first_batch(header);
         }
         let previous_max = self.max_timestamp.unwrap_or(MaxTimestamp {
             timestamp: Timestamp::NONE,
@@ -302,7 +311,7 @@ impl Segment {
         self.last_batch = None;
         self.bytes_since_entry = 0;
         if position == 0 {
-            self.first_timestamp = None;
+            (self.first_timestamp, self.first_crc) = (None, None);
         }
         Ok(())
     }

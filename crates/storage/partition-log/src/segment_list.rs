@@ -6,20 +6,24 @@
 //! Those remove it first. So do Kafka and earlier releases when they open the log, because of its
 //! name.
 
+use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
+use std::path::PathBuf;
 use std::sync::Arc;
 
 use environment::{File, OpenMode};
-use types::{LeaderEpoch, Offset};
+use types::{LeaderEpoch, Now, Offset};
 
 use crate::directory::{Restart, read_if_present};
 use crate::error::{IoContext as _, LogError, allow_shortage};
+use crate::expectation::ExpectedLog;
 use crate::listing::DirectoryListing;
 use crate::log::PartitionLog;
-use crate::names::{INTACT_LIST_FILE, SEGMENT_LIST_FILE};
+use crate::names::{CHANGED_FILES_MARKER, INTACT_LIST_FILE, SEGMENT_LIST_FILE};
 use crate::transaction_index::UNTRUSTED_INDEX_BYTES;
 
 const VERSION_LINE: &str = "1\n";
+const OWNER_PREFIX: &str = "owner ";
 
 /// The state of the log when the list was saved.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
@@ -29,6 +33,7 @@ pub(crate) struct ListVersion {
     active_bytes: u64,
     /// The total size of the transaction indexes.
     transaction_index_bytes: u64,
+    first_batch_count: usize,
     replacement_count: u64,
 }
 
@@ -90,12 +95,56 @@ pub(crate) fn flush_list(saved: Option<Arc<dyn File>>) -> Result<(), LogError> {
     allow_shortage(flushed.context(|| "flushing the segment list".into())).map(drop)
 }
 
-/// Parses the list. A corrupt one is empty.
-fn parse_sizes(content: &[u8]) -> BTreeMap<Offset, ListedSizes> {
-    let text = String::from_utf8_lossy(content);
-    let intact = (text.split_once('\n')).filter(|(crc, rest)| *crc == checksum(rest));
-    let lines = intact.and_then(|(_, rest)| rest.strip_prefix(VERSION_LINE));
-    let entries = lines.unwrap_or_default().lines().filter_map(|line| {
+/// A list that was read from its file.
+#[derive(Debug, Default)]
+pub(crate) struct SegmentList {
+    /// The lines after the version.
+    text: String,
+    sizes: BTreeMap<Offset, ListedSizes>,
+    /// The time of the file's last status change, once that is read.
+    pub(crate) changed_at: OnceCell<Option<(i64, i64)>>,
+}
+
+impl SegmentList {
+    /// A corrupt list is empty.
+    fn parse(content: &[u8]) -> Self {
+        let text = String::from_utf8_lossy(content);
+        let intact = (text.split_once('\n')).filter(|(crc, rest)| *crc == checksum(rest));
+        let lines = intact.and_then(|(_, rest)| rest.strip_prefix(VERSION_LINE));
+        let text = lines.unwrap_or_default().to_owned();
+        Self {
+            sizes: parse_sizes(&text),
+            text,
+            changed_at: OnceCell::new(),
+        }
+    }
+
+    pub(crate) fn lines(&self) -> impl DoubleEndedIterator<Item = &str> {
+        self.text.lines()
+    }
+
+    pub(crate) fn size_of(&self, base: Offset) -> Option<u64> {
+        self.sizes.get(&base).map(|it| it.log)
+    }
+
+    /// Returns whether `base` lies between two listed segments.
+    pub(crate) fn lacks_sealed_segment(&self, base: Offset) -> bool {
+        let next = self.sizes.range(base..).next();
+        self.sizes.range(..base).next().is_some() && next.is_some_and(|it| *it.0 > base)
+    }
+
+    fn end(&self) -> Option<Offset> {
+        let mut lines = self.lines().rev();
+        lines.find_map(|it| it.strip_prefix("end ")?.parse().ok().map(Offset))
+    }
+
+    fn last_epoch(&self) -> Option<LeaderEpoch> {
+        self.lines().next_back()?.parse().ok().map(LeaderEpoch)
+    }
+}
+
+fn parse_sizes(text: &str) -> BTreeMap<Offset, ListedSizes> {
+    let entries = text.lines().filter_map(|line| {
         let (base, sizes) = line.split_once(' ')?;
         let (log, transaction_index) = sizes.split_once(' ')?;
         let sizes = ListedSizes {
@@ -107,37 +156,84 @@ fn parse_sizes(content: &[u8]) -> BTreeMap<Offset, ListedSizes> {
     entries.collect()
 }
 
-fn parse_end(content: &[u8]) -> Option<Offset> {
-    let mut lines = str::from_utf8(content).ok()?.lines().rev();
-    lines.find_map(|it| it.strip_prefix("end ")?.parse().ok().map(Offset))
-}
-
-fn parse_last_epoch(content: &[u8]) -> Option<LeaderEpoch> {
-    let line = str::from_utf8(content).ok()?.lines().next_back()?;
-    line.parse().ok().map(LeaderEpoch)
-}
-
 impl PartitionLog {
-    /// Reads the list, and compares it with the segments.
+    /// Reads the list, and stores in `listing` how the segments differ from it. Returns where
+    /// those of another log are set aside.
     pub(crate) fn load_segment_list(
         &mut self,
+        listing: &mut DirectoryListing,
+        restart: Restart,
+        expected: ExpectedLog<'_>,
+        now: Now,
+    ) -> Result<Option<PathBuf>, LogError> {
+        if self.files.is_metadata_log() {
+            return Ok(None);
+        }
+        let mut list = match listing.has(SEGMENT_LIST_FILE) {
+            true => self.read_segment_list(SEGMENT_LIST_FILE)?,
+            false => SegmentList::default(),
+        };
+        let (replaced, cleaned_end) = (
+            self.load_first_batches(&list, restart, listing.has(CHANGED_FILES_MARKER))?,
+            self.cleaned_end(),
+        );
+        let (compacted, foreign): (Vec<_>, _) =
+            replaced.into_iter().partition(|it| *it < cleaned_end);
+        for base in compacted {
+            list.sizes.entry(base).and_modify(|it| it.log = 0);
+        }
+        let foreign =
+            self.discard_foreign_segments(foreign, &list, expected.stray_percent_max, now)?;
+        listing.listed = self.compare_with_list(&list, listing, restart)?;
+        Ok(foreign)
+    }
+
+    /// Returns the line that names the partition of a list.
+    fn list_owner_line(&self) -> String {
+        let (topic_id, index) = self.marked_partition();
+        format!("{OWNER_PREFIX}{topic_id} {index}")
+    }
+
+    /// The list of another partition is empty.
+    fn read_segment_list(&self, name: &str) -> Result<SegmentList, LogError> {
+        let list = SegmentList::parse(&self.read_list(name)?);
+        let owner = list
+            .lines()
+            .next()
+            .filter(|it| it.starts_with(OWNER_PREFIX));
+        Ok(match owner.is_none_or(|it| it == self.list_owner_line()) {
+            true => list,
+            false => SegmentList::default(),
+        })
+    }
+
+    /// Returns the offset below which the list is current. A machine crash may have undone a
+    /// truncation, and the removal of the list with it.
+    pub(crate) fn trusted_list_end(&self, restart: Restart) -> Offset {
+        let checkpointed = || self.files.environment.log_offsets(self.partition());
+        match restart.may_have_lost_writes() {
+            true => checkpointed().recovery_point.unwrap_or_default(),
+            false => Offset::MAX,
+        }
+    }
+
+    fn compare_with_list(
+        &mut self,
+        list: &SegmentList,
         listing: &DirectoryListing,
         restart: Restart,
     ) -> Result<ListComparison, LogError> {
-        let content = match listing.has(SEGMENT_LIST_FILE) {
-            true => self.read_list(SEGMENT_LIST_FILE)?,
-            false => Vec::new(),
-        };
-        let mut sizes = self.load_sizes(&content);
+        let mut sizes = self.load_sizes(list);
         self.segment_list_version = ListVersion {
             first_base: sizes.keys().next().copied().unwrap_or_default(),
             active_base: sizes.keys().next_back().copied().unwrap_or_default(),
             active_bytes: sizes.values().next_back().map_or(0, |it| it.log),
             transaction_index_bytes: sizes.values().map(|it| it.transaction_index).sum(),
+            first_batch_count: self.first_batch_crcs().count(),
             replacement_count: self.replacement_count,
         };
         if self.is_active_segment_listed() {
-            self.unloaded_last_epoch = parse_last_epoch(&content);
+            self.unloaded_last_epoch = list.last_epoch();
         }
         for segment in &mut self.segments {
             if sizes
@@ -151,7 +247,7 @@ impl PartitionLog {
             sizes.remove(&placeholder);
         }
         let mut comparison = self.compare_segments(&sizes, listing, restart);
-        comparison.end = parse_end(&content).filter(|_| self.is_active_segment_listed());
+        comparison.end = list.end().filter(|_| self.is_active_segment_listed());
         self.compare_returned_segments(&mut sizes, &mut comparison)?;
         comparison
             .suspect
@@ -172,10 +268,9 @@ impl PartitionLog {
 
     /// Returns the sizes in a list. An older version of a compacted segment is recognized by being
     /// larger than its entry, so the entry of one that has the same size is returned as 0.
-    fn load_sizes(&mut self, content: &[u8]) -> BTreeMap<Offset, ListedSizes> {
-        let mut sizes = parse_sizes(content);
-        let listed_size = |base| sizes.get(&base).map(|it| it.log);
-        for base in self.load_last_batches(&String::from_utf8_lossy(content), listed_size) {
+    fn load_sizes(&mut self, list: &SegmentList) -> BTreeMap<Offset, ListedSizes> {
+        let mut sizes = list.sizes.clone();
+        for base in self.load_last_batches(list) {
             sizes.entry(base).and_modify(|it| it.log = 0);
         }
         sizes
@@ -205,16 +300,7 @@ impl PartitionLog {
                 .suspect
                 .extend(bases.take(comparison.returned_prefix));
         }
-        // A machine crash may have undone a truncation, and the removal of the list with it.
-        let trusted_end = match restart.may_have_lost_writes() {
-            true => self
-                .files
-                .environment
-                .log_offsets(self.partition())
-                .recovery_point
-                .unwrap_or_default(),
-            false => Offset::MAX,
-        };
+        let trusted_end = self.trusted_list_end(restart);
         let mut listed = sizes
             .iter()
             .map(|(base, sizes)| (*base, sizes.log))
@@ -266,7 +352,7 @@ impl PartitionLog {
         if returned.is_empty() {
             return Ok(());
         }
-        let intact = self.load_sizes(&self.read_list(INTACT_LIST_FILE)?);
+        let intact = self.load_sizes(&self.read_segment_list(INTACT_LIST_FILE)?);
         for (index, segment) in returned.iter().filter_map(|it| self.segment_at(*it)) {
             let Some(former) = intact.get(&segment.base) else {
                 continue;
@@ -328,13 +414,13 @@ impl PartitionLog {
         {
             return Ok(None);
         }
-        let mut text = VERSION_LINE.to_owned();
+        let mut text = format!("{VERSION_LINE}{}\n", self.list_owner_line());
         text.extend(
             self.segments
                 .iter()
                 .map(|it| format!("{} {} {}\n", it.base, it.size, it.transaction_index_bytes)),
         );
-        text.extend(self.last_batch_lines());
+        text.extend(self.first_batch_lines().chain(self.last_batch_lines()));
         text += &format!("end {}\n", self.log_end);
         text.extend(self.known_last_epoch().map(|it| format!("{it}\n")));
         let (path, content) = (
@@ -397,6 +483,7 @@ impl PartitionLog {
                 .iter()
                 .map(|it| it.transaction_index_bytes)
                 .sum(),
+            first_batch_count: self.first_batch_crcs().count(),
             replacement_count: self.replacement_count,
         }
     }

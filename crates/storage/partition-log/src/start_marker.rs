@@ -1,4 +1,5 @@
-//! The `OFFSET.start` marker, which shows that the records below an offset were deleted on purpose.
+//! The `OFFSET.TOPIC_ID.INDEX.start` marker, which shows that the records below an offset were
+//! deleted on purpose. It names its partition, because a pattern for segments also copies it.
 //!
 //! The checkpoint alone cannot show that. It lags, so that after a crash it does not distinguish
 //! deleted segments from missing or remote ones. It also has no topic IDs, and may describe another
@@ -8,31 +9,64 @@
 //! not flushed: losing it has the same effect as a lagging checkpoint.
 
 use environment::Entry;
-use types::Offset;
+use types::{Offset, PartitionIndex, TopicId};
 
 use crate::directory::Restart;
 use crate::error::LogError;
 use crate::listing::DirectoryListing;
 use crate::log::PartitionLog;
+use crate::owner_marker;
 
 const SUFFIX: &str = ".start";
 
-fn marker_name(offset: Offset) -> String {
-    format!("{:020}{SUFFIX}", offset.0)
+/// Returns the offset and the partition that a marker names.
+fn parse_marker_name(entry: &Entry) -> Option<(Offset, (TopicId, PartitionIndex))> {
+    let mut fields = entry.name.strip_suffix(SUFFIX)?.split('.');
+    let offset = Offset(fields.next()?.parse().ok()?);
+    let topic_id = fields.next()?.parse().ok()?;
+    let index = PartitionIndex(fields.next()?.parse().ok()?);
+    Some((offset, (topic_id, index)))
 }
 
-pub(crate) fn parse_start_marker(entry: &Entry) -> Option<Offset> {
-    entry.name.strip_suffix(SUFFIX)?.parse().ok().map(Offset)
+/// Returns the highest marker of `partition`, or of one that an owner marker names. A topic may
+/// have adopted the log of another.
+pub(crate) fn find_start_marker(
+    entries: &[Entry],
+    partition: (TopicId, PartitionIndex),
+) -> Option<(Offset, &Entry)> {
+    let owners = entries.iter().filter_map(owner_marker::parse_marker_name);
+    let markers = entries.iter().filter_map(|entry| {
+        let (offset, named) = parse_marker_name(entry)?;
+        (named == partition || owners.clone().any(|it| it == named)).then_some((offset, entry))
+    });
+    markers.max_by_key(|(offset, _)| *offset)
 }
 
 impl PartitionLog {
-    /// Loads the highest marker, and removes any others that a restored backup has added.
+    pub(crate) fn marked_partition(&self) -> (TopicId, PartitionIndex) {
+        let topic_id = self.topic_id.unwrap_or(TopicId::ZERO);
+        (topic_id, self.partition().partition)
+    }
+
+    fn start_marker_name(&self, offset: Offset) -> String {
+        let (topic_id, index) = self.marked_partition();
+        format!("{:020}.{topic_id}.{index}{SUFFIX}", offset.0)
+    }
+
+    /// Loads the log's marker, and removes any others that an operator has added.
     pub(crate) fn load_start_marker(&mut self, entries: &[Entry]) -> Result<(), LogError> {
-        for offset in entries.iter().filter_map(parse_start_marker) {
-            self.remove_start_marker()?;
-            self.marked_start = offset;
+        let mut kept = Vec::new();
+        if let Some((offset, entry)) = find_start_marker(entries, self.marked_partition()) {
+            let name = self.start_marker_name(offset);
+            if entry.name != name {
+                self.move_empty_marker(&entry.name, &name)?;
+            }
+            (self.marked_start, kept) = (offset, vec![entry.name.clone(), name]);
         }
-        Ok(())
+        let mut others = entries
+            .iter()
+            .filter(|it| it.name.ends_with(SUFFIX) && !kept.contains(&it.name));
+        others.try_for_each(|it| self.files.remove(&it.name))
     }
 
     /// Records that the records below `offset` are deleted. A lack of space or file descriptors is
@@ -44,7 +78,8 @@ impl PartitionLog {
         if offset == Offset::ZERO {
             return self.remove_start_marker();
         }
-        if self.move_empty_marker(&marker_name(self.marked_start), &marker_name(offset))? {
+        let [old, new] = [self.marked_start, offset].map(|it| self.start_marker_name(it));
+        if self.move_empty_marker(&old, &new)? {
             self.marked_start = offset;
             self.flush_state.directory_changed = true;
         }
@@ -106,7 +141,8 @@ impl PartitionLog {
 
     fn remove_start_marker(&mut self) -> Result<(), LogError> {
         if self.marked_start > Offset::ZERO {
-            self.files.remove(&marker_name(self.marked_start))?;
+            self.files
+                .remove(&self.start_marker_name(self.marked_start))?;
             self.marked_start = Offset::ZERO;
         }
         Ok(())

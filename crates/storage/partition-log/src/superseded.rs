@@ -7,9 +7,10 @@ use std::path::PathBuf;
 
 use types::{Now, Offset};
 
+use crate::TailCause;
 use crate::error::{LogError, allow_shortage};
 use crate::log::PartitionLog;
-use crate::names::FileKind;
+use crate::names::{FileKind, file_name};
 use crate::segment_list::ListComparison;
 use crate::tail_copy::{Piece, SetAsideOptions};
 
@@ -19,35 +20,47 @@ impl PartitionLog {
     pub(crate) fn discard_superseded(
         &mut self,
         listed: &ListComparison,
-        options: SetAsideOptions,
+        percent_max: u32,
         now: Now,
     ) -> Result<Option<PathBuf>, LogError> {
         let bases = self.find_superseded(listed)?;
+        // They may have been missing when their neighbors were merged.
+        let kept = self.set_segments_aside(&bases, percent_max, now)?;
+        if kept.is_some() || percent_max == 0 {
+            self.remove_segments(&bases)?;
+        }
+        Ok(kept)
+    }
+
+    /// Copies whole segments to a stray that does not expire (blocking). Returns `None` if there
+    /// are none, or there is no space.
+    pub(crate) fn set_segments_aside(
+        &mut self,
+        bases: &[Offset],
+        percent_max: u32,
+        now: Now,
+    ) -> Result<Option<PathBuf>, LogError> {
         let Some((last, _)) = bases.last().and_then(|it| self.segment_at(*it)) else {
             return Ok(None);
         };
         let segments = self.segments.iter().filter(|it| bases.contains(&it.base));
-        let pieces = segments
-            .map(|it| Piece {
-                segment: it.base,
-                base: it.base,
-                bytes: 0..it.size,
-                copied: 0,
-            })
-            .collect();
-        // They may have been missing when their neighbors were merged.
+        let pieces = segments.map(Piece::whole).collect();
         let options = SetAsideOptions {
+            cause: TailCause::Precaution,
             expires: false,
-            ..options
+            percent_max,
         };
-        let kept = self.set_aside_blocking(pieces, self.segment_end(last), options, now);
-        let kept = allow_shortage(kept)?.flatten();
-        if kept.is_none() && options.percent_max > 0 {
-            return Ok(None);
-        }
+        let end = match &self.segments[last..] {
+            // The log end offset is not known yet.
+            [it] => self.end_of_file(it.base, &file_name(it.base, FileKind::Log), it.size)?,
+            _ => self.segment_end(last),
+        };
+        Ok(allow_shortage(self.set_aside_blocking(pieces, end, options, now))?.flatten())
+    }
+
+    pub(crate) fn remove_segments(&mut self, bases: &[Offset]) -> Result<(), LogError> {
         self.segments.retain(|it| !bases.contains(&it.base));
-        bases.iter().try_for_each(|it| self.remove_segment(*it))?;
-        Ok(kept)
+        bases.iter().try_for_each(|it| self.remove_segment(*it))
     }
 
     fn find_superseded(&mut self, listed: &ListComparison) -> Result<Vec<Offset>, LogError> {

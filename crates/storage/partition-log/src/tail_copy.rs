@@ -20,6 +20,7 @@ use crate::error::{IoContext, LogError};
 use crate::files::LogFiles;
 use crate::log::PartitionLog;
 use crate::names::{DirectoryKind, FileKind, file_path, marked_directory_name};
+use crate::segment::Segment;
 
 /// Number of bytes that one step copies. Other jobs of the disk run between the steps.
 const STEP_BYTES: u64 = 4 << 20;
@@ -55,6 +56,17 @@ pub(crate) struct Piece {
     pub(crate) base: Offset,
     pub(crate) bytes: Range<u64>,
     pub(crate) copied: u64,
+}
+
+impl Piece {
+    pub(crate) fn whole(segment: &Segment) -> Self {
+        Self {
+            segment: segment.base,
+            base: segment.base,
+            bytes: 0..segment.size,
+            copied: 0,
+        }
+    }
 }
 
 pub(crate) fn total_bytes(pieces: &VecDeque<Piece>) -> u64 {
@@ -265,12 +277,7 @@ impl PartitionLog {
     fn find_tail(&mut self, offset: Offset) -> Result<VecDeque<Piece>, LogError> {
         let first = self.segment_index_for(offset).unwrap_or(0);
         let segments = self.segments.iter().skip(first);
-        let mut pieces = VecDeque::from_iter(segments.map(|it| Piece {
-            segment: it.base,
-            base: it.base,
-            bytes: 0..it.size,
-            copied: 0,
-        }));
+        let mut pieces = VecDeque::from_iter(segments.map(Piece::whole));
         match (self.locate_in_segment(first, offset), pieces.front_mut()) {
             (Ok(Some(location)), Some(piece)) => {
                 piece.bytes.start = location.position;

@@ -61,22 +61,7 @@ impl PartitionLog {
         if count == 0 || self.may_start_remotely() || self.segment_base(1) > self.marked_start {
             return Ok(None);
         }
-        // A gap, retention, or a leader that lacks them may have them deleted again at once.
-        let (returned, end) = (self.segments.iter().take(count), self.segment_base(count));
-        let pieces = returned
-            .map(|it| Piece {
-                segment: it.base,
-                base: it.base,
-                bytes: 0..it.size,
-                copied: 0,
-            })
-            .collect();
-        let options = SetAsideOptions {
-            cause: TailCause::Precaution,
-            expires: true,
-            percent_max,
-        };
-        allow_shortage(self.set_aside_blocking(pieces, end, options, now))?;
+        self.copy_undeleted_segments(count, percent_max, now)?;
         // The crash itself may have undone the renames.
         if restart == Restart::Unclean {
             return Ok(None);
@@ -94,6 +79,38 @@ impl PartitionLog {
             .environment
             .set_log_start(self.partition(), start)?;
         Ok(Some(start))
+    }
+
+    /// Keeps a copy of the first segment, if an operator has undone the deletion of its records
+    /// below `former_start`.
+    pub(crate) fn copy_undeleted_records(
+        &mut self,
+        former_start: Offset,
+        percent_max: u32,
+        now: Now,
+    ) -> Result<(), LogError> {
+        let is_undeleted = self.log_start_offset() < former_start
+            && former_start <= self.segment_end(0)
+            && !self.may_start_remotely();
+        self.copy_undeleted_segments(usize::from(is_undeleted), percent_max, now)
+    }
+
+    /// Sets a copy of the first `count` segments aside, if there is space. A gap, retention, or a
+    /// leader that the operator has skipped may have them deleted again at once.
+    fn copy_undeleted_segments(
+        &mut self,
+        count: usize,
+        percent_max: u32,
+        now: Now,
+    ) -> Result<(), LogError> {
+        let pieces = self.segments.iter().take(count).map(Piece::whole).collect();
+        let options = SetAsideOptions {
+            cause: TailCause::Precaution,
+            expires: true,
+            percent_max,
+        };
+        let end = self.segment_end(count.saturating_sub(1));
+        allow_shortage(self.set_aside_blocking(pieces, end, options, now)).map(drop)
     }
 
     /// Returns where the log starts if it continues some of the first `count` segments.

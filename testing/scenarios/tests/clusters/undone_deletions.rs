@@ -289,6 +289,23 @@ fn replica_that_missed_an_undo_warns_and_its_remedy_works() {
     assert_eq!(read_from(fixture, 1, 0), [0, 1]);
 }
 
+#[test]
+fn records_are_set_aside_before_a_skipped_leader_deletes_them_again() {
+    for properties in ["", "log.roll.ms=1000\n"] {
+        let fixture = &mut start_ledger(1, setups().next().unwrap(), properties);
+        fixture.run_for_secs(2);
+        write(fixture, 1);
+        delete_records(fixture, 1);
+        fixture.run_for_secs(2);
+        [3, 2, 1].into_iter().for_each(|it| fixture.stop_node(it));
+        [2, 3].into_iter().for_each(|it| undo_deletion(fixture, it));
+        recover(fixture);
+        fixture.run_for_secs(100);
+        assert_eq!(leader(fixture), Some(1));
+        assert_eq!(set_aside(fixture, 2).first(), Some(&0));
+    }
+}
+
 fn file_paths(fixture: &Fixture, member: usize) -> Vec<String> {
     fixture
         .disk(member)

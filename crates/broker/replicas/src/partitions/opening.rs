@@ -352,6 +352,13 @@ fn log_recovery(name: &TopicPartition, recovery: &Recovery) {
              -stray directory, which `highwater storage strays list` shows"
         );
     }
+    if let Some(path) = &recovery.foreign_segments {
+        tracing::error!(
+            name: "a segment belongs to another log", partition = %name,
+            "a segment had other records than this replica wrote there, so it counts as missing. \
+             Read it with `highwater storage strays read {}`", path.display()
+        );
+    }
     if let Some(missing) = &recovery.missing_offsets {
         tracing::error!(
             name: "segment files are missing", partition = %name, from = %missing.start,

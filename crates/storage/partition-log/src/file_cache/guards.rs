@@ -17,11 +17,25 @@ use fail_stop::Mutex;
 use crate::directory::identity::META_PROPERTIES_FILE;
 use crate::error::FrozenLog;
 
-/// An empty file that is never changed. It is not hidden, so that `rm -r DIR/*` removes it.
+/// A file that is never replaced. It is not hidden, so that `rm -r DIR/*` removes it.
 pub(crate) const GUARD_FILE: &str = "highwater-guard";
 
-/// The paths and IDs of the files that identify a log directory.
-type KnownFiles = Arc<[(PathBuf, FileId)]>;
+/// The files that identify a log directory.
+type KnownFiles = Arc<[KnownFile]>;
+
+#[derive(Debug)]
+struct KnownFile {
+    path: PathBuf,
+    id: FileId,
+    /// Whether the node holds it open. Otherwise a later file may reuse its inode number.
+    is_open: bool,
+}
+
+impl KnownFile {
+    fn matches(&self, found: FileId) -> bool {
+        found.may_be_same_file(self.id) && (self.is_open || found.created_at == self.id.created_at)
+    }
+}
 
 /// The directories that need a check before each access. Both locks are leaf locks, and are never
 /// held during I/O.
@@ -38,13 +52,19 @@ impl DirectoryGuards {
     /// that the file system does not reuse its ID.
     pub(crate) fn add(&self, disk: &dyn Disk, directory: &Path) -> io::Result<Arc<dyn File>> {
         let paths = [GUARD_FILE, META_PROPERTIES_FILE].map(|it| directory.join(it));
-        let file = (disk.open(&paths[0], OpenMode::Read))
-            .or_else(|_| disk.open(&paths[0], OpenMode::Create))
+        let open = |index: usize, mode| disk.open(&paths[index], mode).map(|it| (index, it));
+        let (open_index, file) = open(0, OpenMode::Read)
+            .or_else(|_| open(0, OpenMode::Create))
             // A full disk must not prevent startup.
-            .or_else(|_| disk.open(&paths[1], OpenMode::Read))?;
+            .or_else(|_| open(1, OpenMode::Read))?;
         let mut known = Vec::new();
-        for path in paths {
-            known.extend(file_id_if_present(disk, &path)?.map(|id| (path, id)));
+        for (index, path) in paths.into_iter().enumerate() {
+            let is_open = index == open_index;
+            known.extend(file_id_if_present(disk, &path)?.map(|id| KnownFile {
+                path,
+                id,
+                is_open,
+            }));
         }
         self.opened
             .lock()
@@ -77,9 +97,9 @@ impl DirectoryGuards {
             return Ok(());
         };
         let mut change = "removed";
-        for (path, id) in known.iter() {
-            match file_id_if_present(disk, path)? {
-                Some(found) if is_known_file(path, *id, found) => return Ok(()),
+        for file in known.iter() {
+            match file_id_if_present(disk, &file.path)? {
+                Some(found) if file.matches(found) => return Ok(()),
                 Some(_) => change = "replaced",
                 None => {}
             }
@@ -97,12 +117,6 @@ impl DirectoryGuards {
         path.ancestors()
             .find_map(|it| Some((it, Arc::clone(opened.get(it)?))))
     }
-}
-
-/// Only the guard file stays open, so a later `meta.properties` may reuse the inode number.
-fn is_known_file(path: &Path, known: FileId, found: FileId) -> bool {
-    found.may_be_same_file(known)
-        && (path.ends_with(GUARD_FILE) || found.created_at == known.created_at)
 }
 
 fn file_id_if_present(disk: &dyn Disk, path: &Path) -> io::Result<Option<FileId>> {

@@ -26,7 +26,7 @@ fn log_has_no_directory_before_first_append() {
         [
             "00000000000000000000.log",
             &format!(
-                "owner.AAAAAAAAAAAAAAAAAAASZw.0.{}",
+                "owner.AAAAAAAAAAAAAAAAAAASZw.0.{}.0.0",
                 fixture.directory().id()
             ),
             "partition.metadata"

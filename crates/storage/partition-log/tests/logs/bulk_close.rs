@@ -8,7 +8,7 @@ use crate::support::{Fixture, Rng, fill_with_pairs, log_path, producer_batch, se
 
 fn small_log_files(fixture: &Fixture) -> [String; 4] {
     let owner = format!(
-        "owner.AAAAAAAAAAAAAAAAAAASZw.0.{}",
+        "owner.AAAAAAAAAAAAAAAAAAASZw.0.{}.0.0",
         fixture.directory().id()
     );
     [

@@ -13,6 +13,7 @@ mod derived_state;
 mod directory;
 mod failed_rollbacks;
 mod flush;
+mod foreign_files;
 mod freezing;
 mod kafka;
 mod kafka_compaction;

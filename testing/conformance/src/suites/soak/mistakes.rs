@@ -134,9 +134,11 @@ fn delete_first_record(cluster: &Cluster) -> Result<(), Failure> {
 
 fn undo_deletion(context: &Context, node: i32) -> Result<(), Failure> {
     for log in log_paths(context, node, UNDONE)? {
-        for name in ["00000000000000000001.start", "leader-epoch-checkpoint"] {
-            let path = log.join(name);
-            if path.exists() {
+        for entry in fs::read_dir(&log).into_iter().flatten().flatten() {
+            let path = entry.path();
+            if path.extension().is_some_and(|it| it == "start")
+                || path.ends_with("leader-epoch-checkpoint")
+            {
                 fs::remove_file(&path)
                     .map_err(|error| format!("cannot remove {}: {error}", path.display()))?;
             }

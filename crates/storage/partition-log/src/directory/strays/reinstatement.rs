@@ -10,7 +10,7 @@ use crate::directory::{DirectoryHandle, LogDirectory};
 use crate::error::{IoContext as _, LogError};
 use crate::expectation::ExpectedLog;
 use crate::files::allow_missing;
-use crate::start_marker::parse_start_marker;
+use crate::start_marker::find_start_marker;
 
 impl Stray {
     /// Orders the former logs of a partition. That of a topic that was just deleted has no date
@@ -109,7 +109,7 @@ impl LogDirectory {
         let entries = disk
             .list(&stray.path)
             .context(|| format!("listing {}", stray.path.display()))?;
-        let start = entries.iter().filter_map(parse_start_marker).max();
+        let start = find_start_marker(&entries, (topic_id, partition.partition)).map(|it| it.0);
         let path = self.path().join(partition.to_string());
         disk.rename(&stray.path, &path)
             .and_then(|()| allow_missing(disk.remove_file(&path.join(STATE_FILE))))

@@ -1,0 +1,211 @@
+//! Files of another partition were copied into a log while its broker was stopped.
+
+use environment::Disk as _;
+use partition_log::{ExpectedLog, LogError};
+use types::{Offset, TopicId};
+
+use crate::missing_files::remove_files;
+use crate::support::scrubbing::{flushed_log, repair_all, scrub, segment_bases};
+use crate::support::{Fixture, log_path, open_as_kafka, partition, segment_path, small_config};
+
+/// Returns a log like [`flushed_log`], with other values of `len` bytes.
+fn other_log(len: usize) -> Fixture {
+    let mut fixture = Fixture::new(small_config());
+    for number in 0..40 {
+        let value = format!("{number}-{}", "y".repeat(len));
+        fixture.append(if number < 20 { 0 } else { 3 }, &[&value, "second"]);
+    }
+    fixture
+}
+
+fn copy_segment(from: &Fixture, to: &Fixture, base: i64) {
+    let path = segment_path(base, "log");
+    to.disk.set_content(&path, from.disk.content(&path));
+}
+
+fn open_with_strays(fixture: &mut Fixture) -> Result<(), LogError> {
+    let directory = fixture.open_directory();
+    let expected = ExpectedLog {
+        stray_percent_max: 10,
+        ..Some(TopicId::from_u128(4711)).into()
+    };
+    let config = fixture.config.clone();
+    let (log, recovery) = directory.open_log(&partition(), expected, config, fixture.now)?;
+    (fixture.directory, fixture.log) = (Some(directory), Some(log));
+    fixture.recovery = recovery;
+    Ok(())
+}
+
+#[test]
+fn foreign_segment_is_set_aside_and_repaired() {
+    let intact = &mut flushed_log(40);
+    let second = segment_bases(intact)[1];
+    for (len, base) in [(20, 0), (60, 0), (60, second), (300, 0)] {
+        let (fixture, other) = (&mut flushed_log(40), &other_log(len));
+        fixture.close_clean();
+        copy_segment(other, fixture, base);
+        open_with_strays(fixture).unwrap();
+        let stray = fixture.recovery.foreign_segments.clone().unwrap();
+        assert_eq!(
+            fixture.disk.content(&stray.join(format!("{base:020}.log"))),
+            other.disk.content(&segment_path(base, "log"))
+        );
+        repair_all(fixture, intact, 1);
+        fixture.restart_clean();
+        assert_eq!(fixture.values(), intact.values(), "{len} {base}");
+    }
+}
+
+#[test]
+fn unlisted_segments_that_come_with_a_foreign_one_are_set_aside() {
+    let (fixture, intact, other) = (&mut flushed_log(40), &mut flushed_log(40), &other_log(300));
+    fixture.close_clean();
+    for base in &segment_bases(other)[..2] {
+        copy_segment(other, fixture, *base);
+    }
+    fixture.open();
+    repair_all(fixture, intact, 1);
+    assert_eq!(fixture.values(), intact.values());
+}
+
+#[test]
+fn only_the_right_file_replaces_a_lost_segment() {
+    let intact = &mut flushed_log(40);
+    for base in &segment_bases(intact)[..2] {
+        let fixture = &mut flushed_log(40);
+        fixture.close_clean();
+        remove_files(fixture, &format!("{base:020}."));
+        fixture.open();
+        for (source, is_foreign) in [(&other_log(60), true), (&*intact, false)] {
+            fixture.close_clean();
+            copy_segment(source, fixture, *base);
+            open_with_strays(fixture).unwrap();
+            assert_eq!(fixture.recovery.foreign_segments.is_some(), is_foreign);
+        }
+        scrub(fixture, 1 << 20);
+        assert_eq!(fixture.values(), intact.values());
+    }
+}
+
+#[test]
+fn foreign_segment_stays_if_it_cannot_be_set_aside() {
+    let fixture = &mut flushed_log(40);
+    fixture.close_clean();
+    copy_segment(&other_log(60), fixture, 0);
+    fixture.disk.limit_space(Some(1000));
+    let error = open_with_strays(fixture).unwrap_err();
+    assert!(error.to_string().contains("no space"), "{error}");
+    assert!(fixture.disk.exists(&segment_path(0, "log")));
+}
+
+#[test]
+fn scrub_lists_the_first_batches_of_an_imported_log() {
+    let fixture = &mut flushed_log(40);
+    fixture.close_clean();
+    open_as_kafka(&fixture.disk);
+    fixture.open();
+    scrub(fixture, 1 << 20);
+    fixture.close_clean();
+    copy_segment(&other_log(60), fixture, 0);
+    open_with_strays(fixture).unwrap();
+    assert!(fixture.recovery.foreign_segments.is_some());
+}
+
+#[test]
+fn foreign_segment_is_noticed_although_the_list_has_changed_later() {
+    let fixture = &mut flushed_log(40);
+    fixture.close_clean();
+    fixture.disk.created_at = Some(std::time::UNIX_EPOCH);
+    copy_segment(&other_log(60), fixture, 0);
+    let list = log_path().join("segment-list.deleted");
+    fixture.disk.set_content(&list, fixture.disk.content(&list));
+    open_with_strays(fixture).unwrap();
+    assert!(fixture.recovery.foreign_segments.is_some());
+}
+
+#[test]
+fn list_of_another_partition_is_ignored() {
+    let (fixture, other) = (&mut flushed_log(40), &mut other_log(60));
+    let values = fixture.values();
+    fixture.close_clean();
+    other.close_clean();
+    let path = log_path().join("segment-list.deleted");
+    let list = String::from_utf8(other.disk.content(&path)).unwrap();
+    let list = list.split_once('\n').unwrap().1.replace("Zw 0\n", "Zw 1\n");
+    let crc = crc32c::crc32c(list.as_bytes());
+    fixture
+        .disk
+        .set_content(&path, format!("{crc}\n{list}").into());
+    fixture.disk.created_at = Some(std::time::UNIX_EPOCH);
+    fixture.open();
+    assert_eq!(fixture.values(), values);
+}
+
+#[test]
+fn compacted_log_with_a_foreign_segment_needs_a_copy() {
+    let fixture = &mut flushed_log(40);
+    let cleaned_end = segment_bases(fixture)[2];
+    fixture.close_clean();
+    let marker = log_path().join(format!("compacted.{cleaned_end}"));
+    fixture.disk.set_content(&marker, Vec::new());
+    let checkpoint = log_path().with_file_name("cleaner-offset-checkpoint");
+    let entry = format!("0\n1\norders 0 {cleaned_end}\n");
+    fixture.disk.set_content(&checkpoint, entry.into());
+    copy_segment(&other_log(60), fixture, 0);
+    open_with_strays(fixture).unwrap();
+    assert!(fixture.log().has_older_segment());
+}
+
+#[test]
+fn open_log_does_not_repair_the_rest_of_a_foreign_segment() {
+    let fixture = &mut flushed_log(40);
+    fixture.restart_clean();
+    copy_segment(&other_log(300), fixture, 0);
+    let now = fixture.now;
+    let result = fixture.log().isolate_missing_files(now);
+    assert!(matches!(result, Err(LogError::Frozen(_))), "{result:?}");
+    fixture.crash_process();
+    open_with_strays(fixture).unwrap();
+    assert!(fixture.recovery.foreign_segments.is_some());
+}
+
+#[test]
+fn scrub_finds_a_foreign_segment_that_predates_the_list() {
+    let fixture = &mut flushed_log(40);
+    copy_segment(&other_log(60), fixture, 0);
+    fixture.append(3, &["last"]);
+    fixture.restart_clean();
+    let job = fixture.log().begin_scrub(None, 1 << 20).unwrap().unwrap();
+    environment::Job::run(&job).unwrap();
+    let result = fixture.log().finish_scrub(&job);
+    assert!(matches!(result, Err(LogError::Frozen(_))), "{result:?}");
+    fixture.crash_process();
+    open_with_strays(fixture).unwrap();
+    assert!(fixture.recovery.foreign_segments.is_some());
+}
+
+#[test]
+fn corrupt_first_batch_does_not_make_a_segment_foreign() {
+    let fixture = &mut flushed_log(40);
+    fixture.close_clean();
+    let mut content = fixture.disk.content(&segment_path(0, "log"));
+    // The first byte of the checksum.
+    content[17] ^= 1;
+    fixture.disk.set_content(&segment_path(0, "log"), content);
+    open_with_strays(fixture).unwrap();
+    assert_eq!(scrub(fixture, 1 << 20).0, [Offset(0)..Offset(2)]);
+}
+
+#[test]
+fn start_marker_of_another_partition_explains_no_missing_segment() {
+    let fixture = &mut flushed_log(40);
+    let second = segment_bases(fixture)[1];
+    fixture.close_clean();
+    remove_files(fixture, "00000000000000000000.");
+    let marker = log_path().join(format!("{second:020}.{}.1.start", TopicId::from_u128(4711)));
+    fixture.disk.set_content(&marker, Vec::new());
+    fixture.open();
+    let missing = Offset::ZERO..Offset(second);
+    assert_eq!(fixture.recovery.missing_offsets, Some(missing));
+    assert!(!fixture.disk.exists(&marker));
+}
