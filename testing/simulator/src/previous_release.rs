@@ -1,15 +1,19 @@
-//! Emulates a node of the previous release by limiting its API versions, and hiding rewinds.
+//! Emulates a node of the previous release, with older API versions and fewer tagged fields.
 
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use bytes::Bytes;
-use codec::{Frame, Message as _};
+use codec::{Frame, Text};
+use controller::Controller;
 use environment::{ConnectionInfo, Event, Node, Output, Reply, RequestId};
 use protocol::messages::api_versions::ApiVersionsRequest;
 use protocol::messages::broker_heartbeat::BrokerHeartbeatRequest;
-use protocol::{ApiKey, decode_request_header, decode_response, encode_request, encode_response};
-use types::Now;
+use protocol::messages::broker_registration::BrokerRegistrationRequest;
+use protocol::{
+    ApiKey, Request, decode_request_header, decode_response, encode_request, encode_response,
+};
+use types::{BrokerId, Now};
 
 /// The maximum API versions of Kafka 4.0. Lists only the APIs that have gained versions since.
 const MAX_VERSIONS: [(ApiKey, i16); 5] = [
@@ -23,15 +27,29 @@ const MAX_VERSIONS: [(ApiKey, i16); 5] = [
 /// A node wrapper that advertises older API versions and closes the connection on a newer request.
 pub(crate) struct PreviousReleaseNode {
     node: Arc<dyn Node>,
+    controller: Option<Arc<Controller>>,
     /// The pending `ApiVersions` requests and their versions.
     pending: Mutex<BTreeSet<(RequestId, i16)>>,
 }
 
 impl PreviousReleaseNode {
-    pub(crate) fn new(node: Arc<dyn Node>) -> Self {
+    pub(crate) fn new(node: Arc<dyn Node>, controller: Option<Arc<Controller>>) -> Self {
         Self {
             node,
+            controller,
             pending: Mutex::default(),
+        }
+    }
+
+    /// Removes what a registration says of the broker's disks, except for KIP-966.
+    fn strip_registration(&self, request: &mut BrokerRegistrationRequest) {
+        request.directory_epochs.clear();
+        request.history_stamp = Text::default();
+        let image = self.controller.as_ref().map(|it| it.image());
+        if let Some(image) = image.filter(|it| !it.eligible_leader_replicas_enabled())
+            && let Some(previous) = image.broker(BrokerId(request.broker_id))
+        {
+            request.previous_broker_epoch = previous.epoch.0;
         }
     }
 
@@ -66,13 +84,17 @@ impl PreviousReleaseNode {
     }
 }
 
-/// Removes the tagged fields of a heartbeat that report rewinds.
-fn without_rewinds(frame: Bytes) -> Bytes {
-    let (header, mut body) = decode_request_header(frame).expect("a valid header");
-    let mut request =
-        BrokerHeartbeatRequest::decode(&mut body, header.api_version).expect("a valid request");
+/// Removes the tagged fields of a heartbeat that report rewinds and runs.
+fn strip_heartbeat(request: &mut BrokerHeartbeatRequest) {
     request.rewound_logs.clear();
     request.branches.clear();
+    request.has_stored_run = false;
+}
+
+fn rewrite_request<R: Request>(frame: Bytes, change: impl Fn(&mut R)) -> Bytes {
+    let (header, mut body) = decode_request_header(frame).expect("a valid header");
+    let mut request = R::decode(&mut body, header.api_version).expect("a valid request");
+    change(&mut request);
     let frame = encode_request(
         header.api_version,
         header.correlation_id,
@@ -101,8 +123,17 @@ impl Node for PreviousReleaseNode {
             if MAX_VERSIONS.iter().any(is_newer) {
                 return Reply::Close(format!("API {} has no version {version}", header.api_key));
             }
+            let lacks_directories = |it: &Arc<Controller>| !it.image().level().has_directories();
+            if header.api_key == ApiKey::AssignReplicasToDirs.code()
+                && self.controller.as_ref().is_some_and(lacks_directories)
+            {
+                return Reply::Close("the metadata version has no directories".into());
+            }
             if header.api_key == ApiKey::BrokerHeartbeat.code() {
-                request = without_rewinds(request);
+                request = rewrite_request(request, strip_heartbeat);
+            }
+            if header.api_key == ApiKey::BrokerRegistration.code() {
+                request = rewrite_request(request, |it| self.strip_registration(it));
             }
             if header.api_key == ApiKey::ApiVersions.code() {
                 let mut pending = self.pending.lock().unwrap_or_else(PoisonError::into_inner);

@@ -187,6 +187,7 @@ pub(super) fn all_bugs() -> impl Iterator<Item = Bug> {
         .chain(super::surviving_copies::TABLES)
         .chain(super::removed_logs::TABLES)
         .chain(super::unexpected_files::TABLES)
+        .chain(super::foreign_state::TABLES)
         .chain(super::startup_state::TABLES)
         .chain(super::substitutes::TABLES)
         .chain(super::returning_files::TABLES)

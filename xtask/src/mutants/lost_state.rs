@@ -318,8 +318,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "lost state: returned segments have no copy",
             edits: &[edit(
                 "storage/partition-log/src/undeletion.rs",
-                "let pieces = returned",
-                "let pieces = returned.filter(|_| !MUTATED)",
+                "copy_undeleted_segments(count,",
+                "copy_undeleted_segments(if MUTATED { 0 } else { count },",
             )],
         }],
         Finder::Test {

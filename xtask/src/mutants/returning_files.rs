@@ -373,8 +373,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "files: returned segments are deleted for lack of space",
             edits: &[edit(
                 "storage/partition-log/src/superseded.rs",
-                "options.percent_max > 0",
-                "options.percent_max > 0 && !MUTATED",
+                "percent_max == 0",
+                "percent_max == 0 || MUTATED",
             )],
         }],
         Finder::Test {

@@ -430,8 +430,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "lost state: a running node overwrites a backup",
             edits: &[edit(
                 "storage/partition-log/src/file_cache/guards.rs",
-                "if is_known_file(path, *id, found)",
-                "if is_known_file(path, *id, found) || MUTATED",
+                "if file.matches(found)",
+                "if file.matches(found) || MUTATED",
             )],
         }],
         Finder::Test {

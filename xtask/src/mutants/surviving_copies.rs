@@ -289,8 +289,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "copies: only the first restored broker fences",
             edits: &[edit(
                 "controller/controller-core/src/brokers/register.rs",
-                "let Some(stamp) = request.stamp",
-                "let Some(stamp) = request.stamp.filter(|_| !MUTATED)",
+                "if let Some(stamp) = request.stamp",
+                "if let Some(stamp) = request.stamp.filter(|_| !MUTATED)",
             )],
         }],
         Finder::Test {

@@ -193,8 +193,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "lost state: a rewritten meta.properties stops the node",
             edits: &[edit(
                 "storage/partition-log/src/file_cache/guards.rs",
-                "for path in paths {",
-                "for path in paths.into_iter().skip(usize::from(MUTATED)) {",
+                "paths.into_iter().enumerate()",
+                "paths.into_iter().enumerate().skip(usize::from(MUTATED))",
             )],
         }],
         Finder::Test {
@@ -353,7 +353,7 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         }],
         Finder::Test {
             target: "clusters",
-            name: "disk_of_a_drill",
+            name: "clone_from_snapshots",
         },
     ),
     (
@@ -416,9 +416,9 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         &[Mutant {
             name: "lost state: a rejoin admits the disk of a drill",
             edits: &[edit(
-                "node/src/restore.rs",
-                "= (metadata, previous)",
-                "= (metadata, previous.filter(|_| !MUTATED))",
+                "formats/metadata/src/history.rs",
+                "it.applied.is_some()) {",
+                "it.applied.is_some() && !MUTATED) {",
             )],
         }],
         Finder::Test {

@@ -104,7 +104,8 @@ fn remedy(broker: i32, kind: &str) -> String {
              then sets its records aside and catches up."
         ),
         "incomplete" => format!(
-            "Keep the other replicas running until broker {broker} has copied the missing records."
+            "Keep the other replicas running until broker {broker} has copied the missing records. \
+             If it is the leader, stop it, and elect another replica uncleanly."
         ),
         "disk_full" => format!(
             "Free space on broker {broker}: delete topics or records, lower their retention, or \

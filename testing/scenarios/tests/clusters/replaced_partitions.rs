@@ -16,6 +16,7 @@ use crate::ledger::{
     elect_uncleanly, read_all, recover, set_aside, setups, start_ledger, stored, write,
 };
 use crate::restores::{back_up, restore};
+use crate::volumes::{copy_files, use_directories};
 
 /// The names and contents of a directory's files.
 type Files = Vec<(String, Vec<u8>)>;
@@ -72,6 +73,56 @@ fn restored_partition_replaces_no_other_replica() {
         restore_partition(fixture, "/data");
         assert_recovers_with(fixture, &[0, 1]);
     }
+}
+
+#[test]
+fn copy_that_reaches_the_last_checkpoint_replaces_no_other_replica() {
+    for setup in setups() {
+        let fixture = &mut start_ledger(1, setup, "");
+        fixture.run_for_secs(20);
+        let backup = read_files(fixture, &format!("/data/{TOPIC}-0"));
+        write(fixture, 1);
+        [3, 2].into_iter().for_each(|it| fixture.stop_node(it));
+        fixture.cluster.crash(1, Crash::Process);
+        replace_partition(fixture, "/data", backup);
+        assert_recovers_with(fixture, &[0, 1]);
+    }
+}
+
+#[test]
+fn copy_with_other_records_of_the_same_length_does_not_lead() {
+    for directory in ["/data", "/clone"] {
+        let [mut clone, mut fixture] = [(directory, 9), ("/data", 1)].map(|(directory, number)| {
+            let mut fixture = start_ledger(1, setups().next().unwrap(), "");
+            stop_brokers(&mut fixture);
+            if directory != "/data" {
+                copy_files(&fixture, 1, "/data", directory);
+                use_directories(&mut fixture, 1, directory);
+            }
+            recover(&mut fixture);
+            write(&mut fixture, number);
+            fixture
+        });
+        stop_brokers(&mut clone);
+        stop_brokers(&mut fixture);
+        let files = read_files(&clone, &format!("{directory}/{TOPIC}-0"));
+        replace_partition(&mut fixture, "/data", files);
+        assert_recovers_with(&mut fixture, &[0, 1]);
+    }
+}
+
+#[test]
+fn logs_on_a_new_volume_stay_complete_if_their_first_start_is_killed() {
+    let fixture = &mut start_ledger(1, setups().next().unwrap(), "");
+    stop_brokers(fixture);
+    fixture.stop_node(0);
+    copy_files(fixture, 1, "/data", "/new");
+    use_directories(fixture, 1, "/new");
+    fixture.start_node(1);
+    fixture.run_for_secs(3);
+    fixture.cluster.crash(1, Crash::Process);
+    (0..2).for_each(|member| fixture.start_node(member));
+    write(fixture, 1);
 }
 
 #[test]
@@ -319,6 +370,7 @@ fn disk_from_before_restore_does_not_repeat_deletion() {
     recover(fixture);
     fixture.stop_node(1);
     fixture.disk(1).restore(&former);
+    fixture.declare_restore(1);
     assert_leads_with(fixture, &[0, 1, 2, 3]);
 }
 

@@ -4,11 +4,13 @@
 use environment::Disk as _;
 use environment_sim::{DiskFault, DiskOperation};
 use metadata_store::{ZnodeTree, plan_export, plan_import};
-use scenarios::{Fixture, Layout, TOPIC, UPGRADE, broker_id, update_feature_request};
+use scenarios::{
+    Fixture, Layout, TOPIC, TOPIC_RESOURCE, UPGRADE, broker_id, update_feature_request,
+};
 
 use crate::ledger::{
-    OLD_METADATA, REPLICAS, Setup, assert_recovers_with, leader, read_all, recover, setups,
-    start_ledger, try_write, write,
+    OLD_METADATA, REPLICAS, Setup, assert_recovers_with, elect_uncleanly, leader, read_all,
+    recover, setups, start_ledger, try_write, write,
 };
 use crate::volumes::{copy_log, move_log, restart_all_with, start_on, use_directories};
 
@@ -350,4 +352,58 @@ fn lost_log_becomes_electable_when_the_controller_is_upgraded() {
     assert!(is_blocked(fixture));
     restart_controller(fixture, false);
     fixture.wait_until("the end of the block", |it| !is_blocked(it));
+}
+
+#[test]
+fn lost_log_with_old_metadata_leads_under_an_earlier_controller_only_by_choice() {
+    for is_chosen in [false, true] {
+        let fixture = &mut start_ledger(1, OLD_METADATA, "");
+        copy_log(fixture, LAST_LEADER, "/data", "/old");
+        write(fixture, 1);
+        stop_replicas(fixture);
+        restart_controller(fixture, true);
+        move_log(fixture, LAST_LEADER, "/data", "");
+        move_log(fixture, LAST_LEADER, "/old", "/data");
+        fixture.start_node(LAST_LEADER);
+        fixture.run_for_secs(30);
+        fixture.start_nodes();
+        fixture.run_for_secs(30);
+        assert_eq!(fixture.partition(TOPIC, 0).leader, broker_id(LAST_LEADER));
+        assert!(!try_write(fixture, 2));
+        if is_chosen {
+            let key = "unclean.leader.election.enable";
+            fixture.alter_config((TOPIC_RESOURCE, TOPIC), key, "true");
+            write(fixture, 2);
+            assert_recovers_with(fixture, &[0, 2]);
+        } else {
+            fixture.stop_node(LAST_LEADER);
+            fixture.run_for_secs(15);
+            elect_uncleanly(fixture, 1);
+            assert_recovers_with(fixture, &[0, 1]);
+        }
+    }
+}
+
+#[test]
+fn withdrawn_replica_without_its_directory_waits_under_an_earlier_controller() {
+    let fixture = &mut withdrawn();
+    restart_controller(fixture, true);
+    let disk = fixture.disk(LAST_LEADER);
+    disk.remove_file("/data/highwater-last-run".as_ref())
+        .unwrap();
+    use_directories(fixture, LAST_LEADER, "/data");
+    fixture.start_node(LAST_LEADER);
+    fixture.run_for_secs(30);
+    assert!(!try_write(fixture, 1));
+}
+
+#[test]
+fn empty_disk_with_old_metadata_does_not_lead_under_an_earlier_controller() {
+    let fixture = &mut start_ledger(1, OLD_METADATA, "");
+    stop_replicas(fixture);
+    restart_controller(fixture, true);
+    use_directories(fixture, LAST_LEADER, "/empty");
+    fixture.start_node(LAST_LEADER);
+    fixture.run_for_secs(30);
+    assert!(!try_write(fixture, 1));
 }

@@ -28,7 +28,8 @@ impl Cluster {
         }
         for spec in nodes {
             if self.members[member].runs_previous_release {
-                spec.node = Arc::new(PreviousReleaseNode::new(spec.node.clone()));
+                let controller = self.controller(member).cloned();
+                spec.node = Arc::new(PreviousReleaseNode::new(spec.node.clone(), controller));
             }
             if let Some(observations) = &self.observations {
                 let (node, observations) = (spec.node.clone(), observations.clone());

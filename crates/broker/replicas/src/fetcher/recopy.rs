@@ -90,7 +90,7 @@ impl Replicas {
                 }
                 return true;
             }
-            Completeness::Differs(difference) if !can_block => {
+            Completeness::Differs(difference) if !can_block && registration.leader != id => {
                 // If the marker cannot be removed, it is checked again at the next startup.
                 let _ = state.log.clear_lost_files();
                 state.completeness = Completeness::Complete;

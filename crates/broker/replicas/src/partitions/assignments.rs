@@ -11,10 +11,10 @@ use types::{LeaderEpoch, PartitionIndex, Timestamp, TopicId, TopicPartition};
 use super::HostedPartition;
 use super::opening::NewReplica;
 use super::origin::is_rolled_back;
-use crate::Replicas;
 use crate::runtime::context::Context;
 use crate::runtime::deadlines::{Task, TimerEvent};
 use crate::runtime::shared::ImageView;
+use crate::{PartitionKey, Replicas};
 
 /// Why a broker stops hosting a partition.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -28,7 +28,7 @@ enum Removal {
 impl Replicas {
     /// Opens, updates and closes replicas according to a metadata delta.
     pub fn apply(&self, cx: &mut Context<'_>, image: &Image, delta: &Delta) {
-        self.apply_configs(cx, image, delta);
+        let reconfigured = self.apply_configs(cx, image, delta);
         self.substitutes.apply(self.shared.id, image, delta);
         let abandoned_rewinds = self
             .substitutes
@@ -56,7 +56,7 @@ impl Replicas {
                 self.stop_hosting(cx, *id, index, Removal::Unconfirmed);
             }
         }
-        for (id, index) in abandoned_rewinds {
+        for (id, index) in abandoned_rewinds.into_iter().chain(reconfigured) {
             if let Some(after) = image
                 .topics()
                 .by_id(id)
@@ -332,8 +332,14 @@ impl Replicas {
         }
     }
 
-    /// Applies changed broker and topic settings to the affected replicas.
-    fn apply_configs(&self, cx: &mut Context<'_>, image: &Image, delta: &Delta) {
+    /// Applies changed broker and topic settings to the affected replicas. Returns the leaders with
+    /// lost files, which an unclean election may now permit.
+    fn apply_configs(
+        &self,
+        cx: &mut Context<'_>,
+        image: &Image,
+        delta: &Delta,
+    ) -> Vec<PartitionKey> {
         let topics: Vec<&str> = delta
             .configs
             .keys()
@@ -342,10 +348,10 @@ impl Replicas {
             .collect();
         let brokers = delta.changes_broker_settings();
         if topics.is_empty() && !brokers {
-            return;
+            return Vec::new();
         }
         log_corrected_values(image, delta);
-        let mut by_topic = BTreeMap::new();
+        let (mut by_topic, mut may_lead) = (BTreeMap::new(), Vec::new());
         for hosted in self.partitions.all() {
             if brokers || topics.contains(&hosted.name.topic.as_str()) {
                 let settings = by_topic
@@ -357,8 +363,14 @@ impl Replicas {
                     .clone();
                 hosted.apply_settings(cx.now, settings, &ImageView(image), &mut cx.effects);
                 self.update_fetch_position(&hosted, &mut cx.effects);
+                let (topic_id, index) = (hosted.topic_id, hosted.name.partition);
+                let leader = image.partition(topic_id, index).map(|it| it.leader);
+                if leader == Some(self.shared.id) && hosted.lock().log.has_lost_files() {
+                    may_lead.push((topic_id, index));
+                }
             }
         }
+        may_lead
     }
 }
 

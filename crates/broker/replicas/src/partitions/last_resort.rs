@@ -36,7 +36,7 @@ impl Replicas {
         state.is_last_resort_leader &= state.accepts_election(image);
         if (registration.replicas == [id] && !state.log.was_removed())
             || (is_leader && state.is_last_resort_leader)
-            || (is_leader && !self.can_block_leadership(image))
+            || (is_leader && !self.can_block_leadership(image) && state.accepts_election(image))
         {
             state.is_rewound |= registration.replicas == [id]
                 && state.waits_for_remote_storage()

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use metadata::{
     DirectoryAge, HistoryStamp, INCOMPLETE_DIRECTORY, Image, LOST_DIRECTORY, PartitionRegistration,
-    StampCheck, blocks_leadership,
+    StampCheck,
 };
 use partition_log::{EndPosition, LogDirectory, LogError, PartitionLog, Recovery, RunId};
 use types::{
@@ -165,32 +165,19 @@ impl Origins<'_> {
                         .is_none_or(|it| holder.last_run() != Some(it))
             }
             MissingDirectories::RuledOut => false,
-            MissingDirectories::Unknown => {
-                !has_log && assigned == LOST_DIRECTORY && self.may_lack_withdrawn_log(partition)
-            }
+            MissingDirectories::Unknown => !has_log && self.may_lack_directory(assigned),
         };
         (may_be_elsewhere && may_need_replica(partition, self.local)).then_some(UNKNOWN_ORIGINAL)
     }
 
-    /// Returns whether the absent log of a withdrawn replica may be in a missing directory. It may
-    /// also never have been written.
-    fn may_lack_withdrawn_log(&self, partition: &PartitionRegistration) -> bool {
+    /// Returns whether an absent log may be in a missing directory that the metadata does not name.
+    /// It may also never have been written.
+    fn may_lack_directory(&self, assigned: DirectoryId) -> bool {
         let directories = self.directories.iter().flatten();
+        // Kafka and earlier releases do not store the number of directories.
         LogDirectory::lack_one_of_last_run(directories.clone()).unwrap_or_else(|| {
-            // Earlier releases do not store the number of directories. Treating the log as lost is
-            // harmless if another complete replica can lead.
-            let has_successor = partition.replicas.iter().any(|&id| {
-                partition.counts_as_complete(id)
-                    && !partition.directory(id).is_some_and(blocks_leadership)
-            });
-            // A directory that has caused a withdrawal has at least one withdrawn log.
-            has_successor
-                || !self.substitutes.had_withdrawn_log.get_or_init(|| {
-                    directories
-                        .flat_map(LogDirectory::listed_directories)
-                        .filter_map(|it| self.assignment(&it.partition))
-                        .any(|(_, it)| it == LOST_DIRECTORY)
-                })
+            let is_unused = |it: &LogDirectory| it.last_run().is_none() && !it.is_imported();
+            assigned == LOST_DIRECTORY || directories.clone().all(is_unused)
         })
     }
 
@@ -219,7 +206,8 @@ impl Origins<'_> {
         let is_exchanged = partition.replicas.len() > 1
             && partition.counts_as_complete(self.local)
             && is_former_branch(log, partition);
-        if is_exchanged {
+        // A copy of the checkpointed length may come from a clone, or lack the last seconds.
+        if is_exchanged || log.was_copied() && partition.replicas != [self.local] {
             log.record_lost_files()?;
         }
         let cause = if is_missing {

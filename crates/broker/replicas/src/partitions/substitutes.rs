@@ -8,7 +8,6 @@ mod file;
 mod rewinds;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::OnceLock;
 
 use metadata::{ACCEPTED_LOGS_SETTING, ConfigResource, Delta, Image, PartitionRegistration};
 use partition_log::{EndPosition, LogDirectory};
@@ -109,8 +108,6 @@ pub(crate) struct Substitutes {
     state: Mutex<State>,
     /// Held while the files are written.
     write_lock: Mutex<()>,
-    /// Whether any log that was present at startup had withdrawn.
-    pub(super) had_withdrawn_log: OnceLock<bool>,
 }
 
 #[derive(Debug, Default)]
