@@ -11,16 +11,17 @@ use crate::Fixture;
 impl Fixture {
     /// Runs `cluster declare-restore` on a stopped broker.
     pub fn declare_restore(&self, member: usize) {
-        self.declare(member, RestoredMetadata::SameOrigin);
+        self.declare(member, "/data", RestoredMetadata::SameOrigin);
     }
 
     /// Like [`Self::declare_restore`], with `--new-metadata`.
     pub fn declare_new_metadata(&self, member: usize) {
-        self.declare(member, RestoredMetadata::AnyOrigin);
+        self.declare(member, "/data", RestoredMetadata::AnyOrigin);
     }
 
-    fn declare(&self, member: usize, metadata: RestoredMetadata) {
-        let (directories, now) = (["/data".into()], self.cluster.simulation.wall());
+    /// Runs `cluster declare-restore` on a stopped broker with this log directory.
+    pub fn declare(&self, member: usize, directory: &str, metadata: RestoredMetadata) {
+        let (directories, now) = ([directory.into()], self.cluster.simulation.wall());
         node::declare_restore(&self.disk(member), &directories, metadata, now)
             .expect("a stopped broker");
     }

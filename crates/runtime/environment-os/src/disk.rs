@@ -10,6 +10,7 @@ use std::os::unix::fs::{FileExt, MetadataExt};
 use std::path::Path;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use codec::External;
 use environment::{Disk, DiskUsage, Entry, File, FileId, OpenMode};
@@ -36,6 +37,11 @@ const STORAGE_ERRORS: [Errno; 7] = [
 
 #[derive(Clone, Copy, Debug, Default)]
 pub struct OsDisk;
+
+fn status_change_time(file: &fs::Metadata) -> Option<SystemTime> {
+    let (seconds, nanos) = (file.ctime().try_into(), file.ctime_nsec().try_into());
+    UNIX_EPOCH.checked_add(Duration::new(seconds.ok()?, nanos.ok()?))
+}
 
 impl Disk for OsDisk {
     fn open(&self, path: &Path, mode: OpenMode) -> io::Result<Arc<dyn File>> {
@@ -121,7 +127,7 @@ impl Disk for OsDisk {
             device: file.dev(),
             inode: file.ino(),
             created_at: file.created().ok(),
-            changed_at: Some((file.ctime(), file.ctime_nsec())),
+            changed_at: status_change_time(&file),
         })
     }
 
@@ -352,8 +358,8 @@ mod tests {
         let other = FileId {
             device: id.device,
             inode: id.inode + 1,
-            created_at: Some(std::time::UNIX_EPOCH),
-            changed_at: Some((1, 0)),
+            created_at: Some(UNIX_EPOCH),
+            changed_at: Some(UNIX_EPOCH),
         };
         assert!(!id.may_be_same_file(other));
         let (inode, changed_at) = (id.inode, id.changed_at);

@@ -46,8 +46,8 @@ pub struct FileId {
     pub inode: u64,
     /// The creation time, if the file system has one. Its resolution is one clock tick.
     pub created_at: Option<SystemTime>,
-    /// The seconds and nanoseconds of the last status change, which no copy preserves.
-    pub changed_at: Option<(i64, i64)>,
+    /// The time of the last status change, which no copy preserves.
+    pub changed_at: Option<SystemTime>,
 }
 
 impl FileId {

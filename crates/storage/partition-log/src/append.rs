@@ -247,8 +247,8 @@ impl PartitionLog {
         self.epochs().map(drop)
     }
 
-    /// Rolls if the `first` of `batches` needs that, appends those that fit into the active
-    /// segment, and returns their number.
+    /// Appends as many of `batches` as fit into one segment, and returns their number. Rolls a new
+    /// segment first if the `first` header requires one.
     fn append_to_one_segment(
         &mut self,
         first: &BatchHeader,
@@ -256,6 +256,7 @@ impl PartitionLog {
         now: Now,
     ) -> Result<usize, LogError> {
         self.maybe_roll(first, now)?;
+        self.mark_active_segment(first);
         let count = self.count_fitting_batches(batches);
         self.write_batches(&batches[..count], now)?;
         self.apply_appended(&batches[..count], now)?;

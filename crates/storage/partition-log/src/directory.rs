@@ -12,6 +12,7 @@ mod handle;
 pub(crate) mod history;
 pub(crate) mod identity;
 mod last_run;
+mod logs;
 mod losses;
 pub(crate) mod new_logs;
 mod opening;
@@ -24,6 +25,7 @@ pub(crate) mod strays;
 mod substitutes;
 mod topic_ids;
 mod unused_logs;
+pub(crate) mod volumes;
 
 use std::fmt;
 use std::path::Path;
@@ -31,7 +33,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, Ordering};
 
 use environment::{Disk, Entropy};
-use types::{BrokerEpoch, DirectoryId, Instant, Now, Offset, Timestamp, TopicId, TopicPartition};
+use types::{BrokerEpoch, DirectoryId, Instant, Offset, Timestamp, TopicId, TopicPartition};
 
 pub use checkpointing::CheckpointJob;
 pub use duplicates::EndPosition;
@@ -44,17 +46,13 @@ pub(crate) use renaming::rename_partition_directory;
 pub use restart::Restart;
 
 use self::strays::StrayReason;
-use crate::config::LogConfig;
 use crate::environment::{
     CLEANER_OFFSETS, CheckpointFile, Checkpoints, DirectoryState, HIGH_WATERMARKS, LOG_STARTS,
     RECOVERY_POINTS,
 };
 use crate::error::{IoContext, LogError};
-use crate::expectation::ExpectedLog;
 use crate::file_cache::FileCache;
-use crate::log::{PartitionLog, Recovery};
 use crate::names::{DirectoryKind, PARTITION_METADATA, parse_directory_name};
-use crate::owner_marker::{ForeignOwner, other_owner};
 use crate::text_files;
 use expected_ends::ExpectedEndOffsets;
 use identity::Identity;
@@ -173,15 +171,10 @@ impl LogDirectory {
         let cleaner_offsets = CheckpointFile::new(CLEANER_OFFSETS, cleaner_offsets);
         let mut environment =
             DirectoryState::new(files, path, identity, file, checkpoints, cleaner_offsets);
-        environment.load_topic_ids()?;
-        environment.strays = StrayDirectories::load(&*disk, &environment.path, &listed)?;
+        environment.load_files(&listed, restart)?;
         environment.departures = departures::Departures::load(&entries);
         environment.new_logs = new_logs;
-        environment.recent_logs =
-            recent_logs::RecentLogs::load(&*disk, &environment.path, restart)?;
         environment.is_imported = previous.is_foreign();
-        environment.removed_replicas = RemovedReplicas::load(&*disk, &environment.path)?;
-        environment.stamp = history::StampFile::load(&*disk, &environment.path)?;
         if restart.may_have_lost_writes()
             && let Err(error) =
                 environment.cap_high_watermarks_at_recovery_points(|it| is_listed(&listed, it))
@@ -405,92 +398,10 @@ impl LogDirectory {
         Ok(due.len())
     }
 
-    /// Opens a partition's log, and recovers it after an unclean shutdown. A new log has no
-    /// directory until the first append. An existing directory with a different topic ID is marked
-    /// as stray first, and an [unassigned](StrayReason::Unassigned) one with this ID is put back
-    /// unless it would have to follow a leader that may have other records.
-    ///
-    /// Fails on an I/O error, or if the files on disk are inconsistent.
-    pub fn open_log<'a>(
-        &self,
-        partition: &TopicPartition,
-        expected: impl Into<ExpectedLog<'a>>,
-        config: Arc<LogConfig>,
-        now: Now,
-    ) -> Result<(PartitionLog, Recovery), LogError> {
-        let mut expected = expected.into();
-        let last_id = self.last_topic_id(partition);
-        expected.end_min = expected
-            .end_min
-            .max(self.take_expected_end(partition, expected.topic_id));
-        let found_id = self.topic_id_of(partition)?;
-
-        // If the checkpoints describe this topic, its log is lost even if another's is here.
-        let had_records = last_id == expected.topic_id && expected.end_min > Offset::ZERO;
-        let mut had_other_topic = false;
-        let (mut stored_id, mut reinstated) = (found_id, None);
-        if let Some(topic_id) = expected.topic_id.filter(|id| found_id != Some(*id)) {
-            if let Some(found) = found_id {
-                let path = self.path().join(partition.to_string());
-                let (owner, reason) = match other_owner(self.disk(), &path, found)? {
-                    Some(owner) => (owner, StrayReason::Foreign),
-                    None => (found, StrayReason::Unassigned),
-                };
-                self.mark_stray(partition, owner, reason, now.wall)?;
-                had_other_topic = owner != topic_id && !had_records;
-            }
-            reinstated = self.reinstate_stray(partition, topic_id, expected, found_id)?;
-            stored_id = reinstated.as_ref().and_then(|it| it.topic_id);
-            if had_other_topic && reinstated.is_some() {
-                // The checkpoints describe the other topic's log.
-                expected.end_min = Offset::ZERO;
-            }
-        }
-        let restart = reinstated
-            .as_ref()
-            .map_or(self.restart, |_| Restart::Unclean);
-        expected.topic_id = expected.topic_id.or(stored_id);
-        let environment = Arc::clone(&self.environment);
-        let (mut log, mut recovery) =
-            PartitionLog::open(environment, partition, expected, config, restart, now)?;
-        if log.exists() && stored_id.is_none() {
-            // The log was written by a Kafka version without topic IDs.
-            log.write_topic_id()?;
-        }
-        recovery.reinstated = reinstated;
-        recovery.had_other_topic = had_other_topic
-            || !had_records && matches!(recovery.foreign_owner, Some(ForeignOwner::Topic(_)));
-        if recovery.had_other_topic {
-            // The checkpoints may describe a deleted topic of the same name.
-            recovery.missing_offsets = None;
-            log.record_displacement()?;
-        }
-        Ok((log, recovery))
-    }
-
-    /// Like [`LogDirectory::open_log`], but for the metadata log. The controller closes this log
-    /// after the broker has closed the directory, so it may still be open at a clean shutdown. It
-    /// is therefore scanned from its recovery point at every startup.
-    pub fn open_metadata_log(
-        &self,
-        partition: &TopicPartition,
-        expected: ExpectedLog<'_>,
-        config: Arc<LogConfig>,
-        now: Now,
-    ) -> Result<(PartitionLog, Recovery), LogError> {
-        let environment = Arc::clone(&self.environment);
-        environment.set_metadata_partition(partition);
-        let restart = match self.restart {
-            Restart::Clean { .. } | Restart::Replaced { .. } | Restart::Copied => Restart::Unclean,
-            other_restart => other_restart,
-        };
-        PartitionLog::open(environment, partition, expected, config, restart, now)
-    }
-
     /// Writes the checkpoints and the clean shutdown marker, and releases the directory.
     ///
     /// Returns `false` and writes no marker if a log was never recovered or was not closed with
-    /// [`PartitionLog::close_clean`]. The next start then runs recovery.
+    /// [`crate::PartitionLog::close_clean`]. The next start then runs recovery.
     pub fn close_clean(self, broker_epoch: BrokerEpoch) -> Result<bool, LogError> {
         self.environment.close();
         self.environment.checkpoints.end_periodic_writes();
@@ -517,6 +428,23 @@ impl LogDirectory {
 
     pub(crate) fn disk(&self) -> &dyn Disk {
         &**self.environment.file_cache.disk()
+    }
+}
+
+impl DirectoryState {
+    /// Loads the state that earlier runs have stored outside the checkpoints.
+    fn load_files(&mut self, listed: &[ListedDirectory], restart: Restart) -> Result<(), LogError> {
+        let (disk, path) = (Arc::clone(self.file_cache.disk()), self.path.clone());
+        self.volumes = volumes::Volumes::load(&*disk, &path);
+        // Each checkpoint is a new file.
+        let checkpoint = disk.file_id(&path.join(RECOVERY_POINTS));
+        self.checkpointed_at = checkpoint.ok().and_then(|it| it.created_at);
+        self.load_topic_ids()?;
+        self.strays = StrayDirectories::load(&*disk, &path, listed)?;
+        self.recent_logs = recent_logs::RecentLogs::load(&*disk, &path, restart)?;
+        self.removed_replicas = RemovedReplicas::load(&*disk, &path)?;
+        self.stamp = history::StampFile::load(&*disk, &path)?;
+        Ok(())
     }
 }
 

@@ -6,9 +6,9 @@ mod checkpoints;
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::time::{Duration, UNIX_EPOCH};
+use std::sync::{Arc, OnceLock};
+use std::time::{Duration, SystemTime};
 
 use environment::File;
 use fail_stop::Mutex;
@@ -20,7 +20,6 @@ pub(crate) use checkpoints::{
     RECOVERY_POINTS,
 };
 
-use crate::copy_identity::Volumes;
 use crate::directory::departures::Departures;
 use crate::directory::history::StampFile;
 use crate::directory::identity::{Identity, verify_directory_id};
@@ -28,6 +27,7 @@ use crate::directory::new_logs::NewLogs;
 use crate::directory::recent_logs::RecentLogs;
 use crate::directory::removed_replicas::RemovedReplicas;
 use crate::directory::strays::StrayDirectories;
+use crate::directory::volumes::Volumes;
 use crate::error::{IoContext, LogError};
 use crate::file_cache::FileCache;
 
@@ -40,6 +40,8 @@ pub(crate) struct DirectoryState {
     identity: Mutex<Identity>,
     /// An open file from which the driver determines the disk of a job.
     pub(crate) disk_handle: Arc<dyn File>,
+    /// The file that the guard holds open once the cluster ID has been set.
+    guard_handle: OnceLock<Arc<dyn File>>,
     pub(crate) checkpoints: Checkpoints,
     pending_removals: Mutex<BTreeSet<(Instant, PathBuf)>>,
     clock: Mutex<WallClock>,
@@ -49,8 +51,8 @@ pub(crate) struct DirectoryState {
     /// Whether Kafka or an earlier release is known to have used the directory last.
     pub(crate) is_imported: bool,
     pub(crate) volumes: Volumes,
-    /// The seconds and nanoseconds at which an earlier run last wrote the recovery points.
-    pub(crate) checkpointed_at: Option<(i64, i64)>,
+    /// When an earlier run last wrote the recovery points.
+    pub(crate) checkpointed_at: Option<SystemTime>,
     pub(crate) removed_replicas: RemovedReplicas,
     /// Topic IDs of recently created logs.
     pub(crate) new_logs: NewLogs,
@@ -77,18 +79,12 @@ impl DirectoryState {
         checkpoints: Checkpoints,
         cleaner_offsets: CheckpointFile,
     ) -> Self {
-        let volumes = Volumes::load(&**files.disk(), &path);
-        // Each checkpoint is a new file.
-        let checkpoint = files.disk().file_id(&path.join(RECOVERY_POINTS)).ok();
-        let checkpointed_at = checkpoint
-            .and_then(|it| it.created_at?.duration_since(UNIX_EPOCH).ok())
-            .map(|it| (it.as_secs().cast_signed(), it.subsec_nanos().into()));
         Self {
-            checkpointed_at,
             file_cache: files,
             path,
             identity: Mutex::new(identity),
             disk_handle,
+            guard_handle: OnceLock::new(),
             checkpoints,
             pending_removals: Mutex::default(),
             clock: Mutex::default(),
@@ -96,7 +92,8 @@ impl DirectoryState {
             departures: Departures::default(),
             stamp: StampFile::default(),
             is_imported: false,
-            volumes,
+            volumes: Volumes::default(),
+            checkpointed_at: None,
             removed_replicas: RemovedReplicas::default(),
             new_logs: NewLogs::default(),
             recent_logs: RecentLogs::default(),
@@ -125,10 +122,14 @@ impl DirectoryState {
         if identity.set_cluster_id(&self.path, cluster_id)? {
             let disk = &**self.file_cache.disk();
             verify_directory_id(disk, &self.path, identity.directory_id)?;
+            let guard = || {
+                let added = self.file_cache.guards.add(disk, &self.path);
+                added.context(|| format!("opening {}", self.path.display()))
+            };
+            // While `meta.properties` changes, only the guard file identifies the directory.
+            let _file = guard()?;
             identity.write(disk, &self.path)?;
-            // The guard must know the new file.
-            (self.file_cache.guards.add(disk, &self.path))
-                .context(|| format!("opening {}", self.path.display()))?;
+            let _ = self.guard_handle.set(guard()?);
         }
         Ok(())
     }

@@ -35,6 +35,7 @@ pub struct ExpectedLog<'a> {
     pub end_policy: EndPolicy,
     /// Whether the replica is not known to have all committed records.
     pub is_out_of_sync: bool,
+    pub has_other_replicas: bool,
     /// Whether the log will be made to match that of another replica.
     pub follows_leader: bool,
     /// The share of the volume for the records that recovery sets aside.

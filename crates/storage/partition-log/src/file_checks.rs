@@ -14,6 +14,7 @@ use types::{Instant, Offset};
 use crate::copy_identity::CopyIdentity;
 use crate::error::{IoContext as _, LogError};
 use crate::files::LogFiles;
+use crate::first_batch::FirstBatch;
 use crate::last_batch::LastBatch;
 use crate::log::PartitionLog;
 use crate::names::{FileKind, file_name};
@@ -32,30 +33,46 @@ impl LogFiles {
     }
 }
 
-/// The sizes and the last batches that the segment files of a log must have.
+/// What the segment files of a log must contain.
 #[derive(Debug)]
 pub struct SegmentCheck {
     files: LogFiles,
     own_copy: Option<CopyIdentity>,
-    segments: Vec<(Offset, RangeInclusive<u64>, Option<LastBatch>)>,
+    segments: Vec<ExpectedSegment>,
+}
+
+#[derive(Debug)]
+struct ExpectedSegment {
+    base: Offset,
+    sizes: RangeInclusive<u64>,
+    first_batch: Option<FirstBatch>,
+    last_batch: Option<LastBatch>,
+}
+
+impl ExpectedSegment {
+    fn is_lost(&self, files: &LogFiles) -> io::Result<bool> {
+        if (self.last_batch).is_some_and(|it| it.is_gone(files, self.base)) {
+            return Ok(true);
+        }
+        let path = files.path(&file_name(self.base, FileKind::Log));
+        match files.disk().file_len(&path) {
+            Ok(len) if self.sizes.contains(&len) => Ok(self
+                .first_batch
+                .as_ref()
+                .is_some_and(|it| it.is_replaced(files))),
+            Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error),
+            _ => Ok(true),
+        }
+    }
 }
 
 impl SegmentCheck {
     /// Returns whether a file is missing, too short or from another copy (blocking). That includes
     /// a segment that the log has deleted since.
     pub fn finds_loss(&self) -> io::Result<bool> {
-        for &(base, ref sizes, last_batch) in &self.segments {
-            if last_batch.is_some_and(|it| it.is_gone(&self.files, base)) {
+        for segment in &self.segments {
+            if segment.is_lost(&self.files)? {
                 return Ok(true);
-            }
-            match self
-                .files
-                .disk()
-                .file_len(&self.files.path(&file_name(base, FileKind::Log)))
-            {
-                Ok(len) if sizes.contains(&len) => {}
-                Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
-                _ => return Ok(true),
             }
         }
         Ok(self
@@ -75,12 +92,11 @@ impl PartitionLog {
             own_copy: self.own_copy.clone(),
             segments: self.segments[indexes]
                 .iter()
-                .map(|it| {
-                    (
-                        it.base,
-                        it.size..=self.file_len_max(it),
-                        self.last_batch_to_check(it),
-                    )
+                .map(|it| ExpectedSegment {
+                    base: it.base,
+                    sizes: it.size..=self.file_len_max(it),
+                    first_batch: self.first_batch_to_check(it),
+                    last_batch: self.last_batch_to_check(it),
                 })
                 .collect(),
         }
@@ -95,7 +111,7 @@ impl PartitionLog {
             .writer
             .as_ref()
             .is_none_or(|it| it.next_file_check + CHECK_INTERVAL <= now);
-        if let Some((base, sizes, _)) = check.segments.last_mut()
+        if let Some(ExpectedSegment { base, sizes, .. }) = check.segments.last_mut()
             && *base == self.active_segment_base()
             && is_idle
             && !self.must_roll
@@ -133,11 +149,11 @@ impl PartitionLog {
         self.reject_active_file(found, expected)
     }
 
-    /// Fails if the open `file` of the active segment has fewer than `size` bytes. A write would
-    /// restore its length with zeros, which no later check of the size could notice.
+    /// Fails unless the open `file` of the active segment has `size` bytes. A write would fill a
+    /// shorter one with zeros, and overwrite the records of a longer one.
     pub(crate) fn check_open_file(&mut self, file: &dyn File, size: u64) -> Result<(), LogError> {
         match file.len() {
-            Ok(len) if len >= size => Ok(()),
+            Ok(len) if len == size => Ok(()),
             found => self.reject_active_file(found, size),
         }
     }

@@ -1,23 +1,83 @@
-//! Recognizes a sealed segment that was replaced by one with other records.
+//! Recognizes a segment that was replaced by one with other records.
 //!
 //! Segments do not name their partition, and every partition has one at offset 0. The segment list
-//! therefore has the checksum of each first batch, which only compaction changes.
-//! A compacted segment that differs may be an older version, and is treated as one.
+//! therefore has the checksum of each sealed segment's first batch, which only compaction changes.
+//! A compacted segment that differs may be an older version, and is treated as one. A file is read
+//! only if its status has changed since the log last wrote it.
 
 use std::path::PathBuf;
 use std::sync::Arc;
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
+use environment::OpenMode;
+use fail_stop::Mutex;
 use types::{Now, Offset};
 
 use crate::directory::Restart;
-use crate::error::LogError;
+use crate::error::{IoContext as _, LogError};
+use crate::files::LogFiles;
 use crate::log::PartitionLog;
 use crate::names::{FileKind, SEGMENT_LIST_FILE, file_name};
 use crate::scan::{BatchScan, HeaderScan};
 use crate::segment::Segment;
 use crate::segment_list::SegmentList;
+use crate::tail_copy::SetAsideOptions;
 
 const LINE_PREFIX: &str = "first ";
+/// How much later than its clock reading an append or a roll usually changes a file.
+const WRITE_DELAY: Duration = Duration::from_millis(100);
+
+/// The last status change after which a check has found a segment's own first batch. Jobs share it
+/// with the log. This is a leaf lock.
+pub(crate) type CheckedChange = Arc<Mutex<Option<SystemTime>>>;
+
+/// The batch with which a segment of an open log must start.
+#[derive(Debug)]
+pub(crate) struct FirstBatch {
+    segment: Offset,
+    crc: u32,
+    /// When the log last wrote or loaded the file.
+    known_at: SystemTime,
+    checked_change: CheckedChange,
+}
+
+impl FirstBatch {
+    /// Returns whether the file starts with another batch (blocking). A file that cannot be read is
+    /// left to the other checks.
+    pub(crate) fn is_replaced(&self, files: &LogFiles) -> bool {
+        let changed_at = files.changed_at(&file_name(self.segment, FileKind::Log));
+        let checked = *self.checked_change.lock();
+        if changed_at.is_some_and(|it| it <= self.known_at || Some(it) == checked) {
+            return false;
+        }
+        let other = files.find_other_first_batch(self.segment, self.crc);
+        if matches!(other, Ok(None)) {
+            *self.checked_change.lock() = changed_at;
+        }
+        other.is_ok_and(|it| it == Some(self.segment))
+    }
+}
+
+impl LogFiles {
+    pub(crate) fn changed_at(&self, name: &str) -> Option<SystemTime> {
+        self.disk().file_id(&self.path(name)).ok()?.changed_at
+    }
+
+    /// Returns the offset of a segment's first batch, if that is intact and has another checksum
+    /// than `crc` (blocking). A corrupt one is left to the repair of its range.
+    fn find_other_first_batch(&self, base: Offset, crc: u32) -> Result<Option<Offset>, LogError> {
+        // A cached handle may refer to a replaced file.
+        let path = self.path(&file_name(base, FileKind::Log));
+        let reading = || format!("reading {}", path.display());
+        let file = self.disk().open(&path, OpenMode::Read).context(reading)?;
+        let len = file.len().context(reading)?;
+        let header = HeaderScan::new(Arc::clone(&file), len).read_at(0, base, base)?;
+        let other = header.ok().filter(|it| it.crc != crc);
+        let is_intact = other.is_some()
+            && matches!(BatchScan::new(file, 0, len).next(base, base)?, Some(Ok(_)));
+        Ok(other.filter(|_| is_intact).map(|it| it.base_offset))
+    }
+}
 
 /// Parses a line of the segment list into a base offset and a checksum.
 fn parse_line(line: &str) -> Option<(Offset, u32)> {
@@ -30,8 +90,31 @@ impl PartitionLog {
     pub(crate) fn first_batch_crcs(&self) -> impl Iterator<Item = (Offset, u32)> {
         let sealed = self.segments.iter().rev().skip(1).rev();
         let present = sealed.filter_map(|it| Some((it.base, it.first_crc?)));
-        let missing = self.missing_first_crcs.iter().copied();
-        present.chain(missing.filter(|(base, _)| self.is_missing(*base)))
+        let missing = self.missing_first_crcs.iter();
+        present.chain(missing.map(|(base, crc)| (*base, *crc)))
+    }
+
+    /// Forgets the checksums of the lost segments that were repaired or deleted.
+    pub(crate) fn prune_missing_first_crcs(&mut self) {
+        let mut missing = std::mem::take(&mut self.missing_first_crcs);
+        missing.retain(|base, _| self.is_missing(*base));
+        self.missing_first_crcs = missing;
+    }
+
+    /// Returns the first batch of a segment, unless that is unknown, compacted or corrupt.
+    pub(crate) fn first_batch_to_check(&self, segment: &Segment) -> Option<FirstBatch> {
+        let base = segment.base;
+        let may_change = base < self.cleaned_end() || self.corrupt_range_at(base).is_some();
+        let crc = segment.first_crc.filter(|_| !may_change)?;
+        let next = self.segments.partition_point(|it| it.base <= base);
+        let sealed_at = self.segments.get(next).map(|it| it.created_at);
+        let millis = segment.last_append_time.max(sealed_at.unwrap_or_default());
+        Some(FirstBatch {
+            segment: base,
+            crc,
+            known_at: UNIX_EPOCH + Duration::from_millis(millis.0.try_into().ok()?) + WRITE_DELAY,
+            checked_change: Arc::clone(&segment.checked_change),
+        })
     }
 
     pub(crate) fn first_batch_lines(&self) -> impl Iterator<Item = String> {
@@ -50,12 +133,12 @@ impl PartitionLog {
         let listed = list.lines().filter_map(parse_line);
         for (base, crc) in listed.filter(|(base, _)| *base < trusted_end) {
             match self.segment_at(base).filter(|(_, it)| it.size > 0) {
-                None => self.missing_first_crcs.push((base, crc)),
+                None => drop(self.missing_first_crcs.insert(base, crc)),
                 Some((_, segment))
                     if (was_frozen || self.may_have_changed(segment, list))
-                        && self.has_other_first_batch(base, segment.size, crc)? =>
+                        && self.has_other_first_batch(base, crc)? =>
                 {
-                    self.missing_first_crcs.push((base, crc));
+                    self.missing_first_crcs.insert(base, crc);
                     replaced.push(base);
                 }
                 Some((index, _)) => self.segments[index].first_crc = Some(crc),
@@ -79,16 +162,17 @@ impl PartitionLog {
         let bases = self.segments.iter().map(|it| it.base);
         foreign.extend(bases.filter(|it| list.lacks_sealed_segment(*it)));
         foreign.sort_unstable();
-        let kept = self.set_segments_aside(&foreign, percent_max, now)?;
-        if kept.is_none() && percent_max > 0 {
+        foreign.dedup();
+        let options = SetAsideOptions::precaution(percent_max);
+        let kept = self.set_segments_aside(&foreign, options, now)?;
+        if kept.is_none() {
+            let names = Vec::from_iter(foreign.iter().map(|it| file_name(*it, FileKind::Log)));
             return Err(LogError::Inconsistent(format!(
                 "{} has other records than this replica wrote there, and there is no space to set \
-                 it aside within highwater.stray.max.percent ({}). Move the file away, and restart \
-                 the broker",
-                self.files
-                    .path(&file_name(foreign[0], FileKind::Log))
-                    .display(),
-                percent_max
+                 them aside within highwater.stray.max.percent ({percent_max}). Move {} away, and \
+                 restart the broker",
+                self.path().display(),
+                names.join(", ")
             )));
         }
         self.remove_segments(&foreign)?;
@@ -108,13 +192,17 @@ impl PartitionLog {
         }
     }
 
+    /// Returns whether a segment's file starts with another batch than the one with `crc`
+    /// (blocking). Without compaction, one with a later offset is a misdirected write.
+    pub(crate) fn has_other_first_batch(&self, base: Offset, crc: u32) -> Result<bool, LogError> {
+        let other = self.files.find_other_first_batch(base, crc)?;
+        Ok(other.is_some_and(|it| it == base || base < self.cleaned_end()))
+    }
+
     /// Returns `false` if the file is known to be unchanged since the list and the last checkpoint,
     /// so that a start need not read it. The time of the list is not enough: `chown` changes it.
     fn may_have_changed(&self, segment: &Segment, list: &SegmentList) -> bool {
-        let changed_at = |name: &str| {
-            let id = self.files.disk().file_id(&self.files.path(name));
-            id.ok()?.changed_at
-        };
+        let changed_at = |name: &str| self.files.changed_at(name);
         let listed_at = *list
             .changed_at
             .get_or_init(|| changed_at(SEGMENT_LIST_FILE));
@@ -125,22 +213,5 @@ impl PartitionLog {
                 .is_none_or(|(it, listed_at)| {
                     it >= listed_at.min(checkpointed_at.unwrap_or(listed_at))
                 })
-    }
-
-    /// Returns whether a segment's file of `len` bytes starts with an intact batch that has another
-    /// checksum than `crc` (blocking). A corrupt one is left to the repair of its range.
-    pub(crate) fn has_other_first_batch(
-        &self,
-        base: Offset,
-        len: u64,
-        crc: u32,
-    ) -> Result<bool, LogError> {
-        // A cached handle may refer to a replaced file.
-        self.files.release(base, FileKind::Log);
-        let file = self.files.open(base, FileKind::Log)?;
-        self.files.release(base, FileKind::Log);
-        let header = HeaderScan::new(Arc::clone(&file), len).read_at(0, base, base)?;
-        Ok(header.is_ok_and(|it| it.crc != crc)
-            && matches!(BatchScan::new(file, 0, len).next(base, base)?, Some(Ok(_))))
     }
 }

@@ -120,17 +120,18 @@ impl PartitionLog {
         let is_unknown = match self.segment_at(base) {
             // The name of an empty segment may be the only record of the next offset.
             None => len > 0 || base > self.log_end,
+            Some((_, segment))
+                if (self.first_batch_to_check(segment))
+                    .is_some_and(|it| it.is_replaced(&self.files)) =>
+            {
+                true
+            }
             Some((_, segment)) if len == segment.size || self.torn_segment == Some(base) => false,
-            Some((index, segment)) => {
+            Some((index, _)) => {
                 let found = self.readable_batches_within(base, len, Offset::MAX)?;
                 // The length proves nothing: an older version of a compacted segment is longer, and
                 // so is a segment under repair.
-                found.end > self.segment_end(index)
-                    || self.is_other_branch(&found)?
-                    || match segment.first_crc.filter(|_| base >= self.cleaned_end()) {
-                        Some(crc) => self.has_other_first_batch(base, len, crc)?,
-                        None => false,
-                    }
+                found.end > self.segment_end(index) || self.is_other_branch(&found)?
             }
         };
         if is_unknown {

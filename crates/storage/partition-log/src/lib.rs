@@ -19,6 +19,7 @@
 //! - Records are written first. Indexes, leader epochs, producer state and checkpoints are derived
 //!   from the log, and losing them never removes a record.
 
+mod active_marker;
 mod append;
 mod batch_crc;
 mod close;

@@ -1,7 +1,7 @@
 //! [`PartitionLog`] and the types of its API. Most of its methods are in the other modules, grouped
 //! by subject.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 use std::ops::Range;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -11,6 +11,7 @@ use environment::File;
 use log_state::{LeaderEpochs, Producers};
 use types::{Instant, LeaderEpoch, Offset, Timestamp, TopicId, TopicPartition};
 
+use crate::active_marker::ActiveMarker;
 use crate::compaction::ClaimSlot;
 use crate::config::LogConfig;
 use crate::copy_identity::CopyIdentity;
@@ -197,7 +198,7 @@ pub struct PartitionLog {
     pub(crate) previous_segments: Vec<Offset>,
     pub(crate) lost_files: LostFiles,
     pub(crate) own_copy: Option<CopyIdentity>,
-    pub(crate) was_copied: bool,
+    pub(crate) active_marker: Option<ActiveMarker>,
     /// The segment whose file still ends with a part of a failed write.
     pub(crate) torn_segment: Option<Offset>,
     /// The segments and positions at which [`Self::check_for_hole`] has found zeros.
@@ -217,7 +218,7 @@ pub struct PartitionLog {
     pub(crate) has_unconfirmed_start: bool,
     pub(crate) segment_list_version: ListVersion,
     /// The listed checksums of the first batches of lost segments, whose files may be put back.
-    pub(crate) missing_first_crcs: Vec<(Offset, u32)>,
+    pub(crate) missing_first_crcs: BTreeMap<Offset, u32>,
 }
 
 /// State for appending to the active segment.
@@ -493,7 +494,7 @@ impl PartitionLog {
             previous_segments: Vec::new(),
             lost_files: LostFiles::None,
             own_copy: None,
-            was_copied: false,
+            active_marker: None,
             torn_segment: None,
             holes: Vec::new(),
             has_older_segment: false,
@@ -502,7 +503,7 @@ impl PartitionLog {
             marked_cleaned_end: None,
             has_remote_marker: false,
             marked_start: Offset::ZERO,
-            missing_first_crcs: Vec::new(),
+            missing_first_crcs: BTreeMap::new(),
             has_unconfirmed_start: false,
             segment_list_version: ListVersion::default(),
         }

@@ -11,7 +11,6 @@ use std::ops::Range;
 use types::{Now, Offset, Timestamp};
 
 use crate::corruption::CorruptRange;
-use crate::directory::strays::TailCause;
 use crate::error::{LogError, allow_shortage};
 use crate::log::{PartitionLog, Recovery};
 use crate::names::{FileKind, LEADER_EPOCHS_FILE, PARTITION_METADATA, file_name};
@@ -261,11 +260,7 @@ impl PartitionLog {
             bytes: range.bytes.clone(),
             copied: 0,
         };
-        let options = SetAsideOptions {
-            cause: TailCause::Precaution,
-            expires: false,
-            percent_max,
-        };
+        let options = SetAsideOptions::precaution(percent_max);
         let kept =
             allow_shortage(self.set_aside_blocking([piece].into(), end, options, now))?.flatten();
         let is_released = kept.is_some() || percent_max == 0;

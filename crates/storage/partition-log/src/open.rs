@@ -9,7 +9,6 @@ use types::{Now, Offset, Timestamp, TopicPartition};
 use crate::compaction::contiguity::CONTIGUITY_FILE;
 use crate::config::LogConfig;
 use crate::directory::Restart;
-use crate::directory::strays::TailCause;
 use crate::environment::{DirectoryState, LogState};
 use crate::error::{LogError, allow_shortage};
 use crate::expectation::{EndPolicy, ExpectedLog, RecordedEnd};
@@ -74,7 +73,6 @@ impl PartitionLog {
         let restart = marker.map_or(restart, |it| restart.after_postponement(it));
         let orphans = log.load_files(&listing, now.wall)?;
         let foreign_segments = log.load_segment_list(&mut listing, restart, expected, now)?;
-        log.was_copied = log.is_other_copy(&listing.entries);
         let is_former_branch = log.is_former_branch(expected.branches)?;
         if is_former_branch {
             expected.end_policy = expected.end_policy.max(EndPolicy::TruncateMissing);
@@ -99,7 +97,9 @@ impl PartitionLog {
         }
         let end = log.check_expectation(expected, recorded_end, &mut recovery, now)?;
         // A backup or a machine crash can also bring deleted records back.
-        let is_edited = !log.was_copied && !log.has_lost_files() && restart != Restart::Unclean;
+        let is_edited = !log.is_other_copy(&listing.entries)
+            && !log.has_lost_files()
+            && restart != Restart::Unclean;
         if let Some(former_start) = ignored_start.filter(|_| is_edited) {
             log.copy_undeleted_records(former_start, percent_max, now)?;
         }
@@ -177,17 +177,16 @@ impl PartitionLog {
         now: Now,
     ) -> Result<LoadedOffsets, LogError> {
         let set_aside = SetAsideOptions {
-            cause: TailCause::Precaution,
             // Unless only a machine crash explains them, the records may have been flushed.
             expires: matches!(restart, Restart::Unclean | Restart::Copied)
                 && !listing.has(CHANGED_FILES_MARKER),
-            percent_max: expected.stray_percent_max,
+            ..SetAsideOptions::precaution(expected.stray_percent_max)
         };
         let superseded = self.discard_superseded(&listing.listed, set_aside.percent_max, now)?;
         let checkpointed = self.files.environment.log_offsets(&self.files.partition);
         let lost_prefix = self.load_start_offset(start, listing, now.wall)?;
         self.move_start_marker(self.log_start_offset())?;
-        self.claim(listing, expected)?;
+        self.claim(listing, expected, restart)?;
 
         // A log that was closed cleanly earlier in this run needs no recovery either.
         let clean = restart.is_clean() && checkpointed.state == LogState::Unopened

@@ -10,21 +10,21 @@
 //! it.
 
 use std::fmt;
-use std::io::ErrorKind;
+use std::io::{self, ErrorKind};
 use std::path::Path;
 
 use environment::{Disk, Entry};
-use types::{DirectoryId, PartitionIndex, Timestamp, TopicId, TopicPartition};
+use types::{DirectoryId, Offset, PartitionIndex, Timestamp, TopicId, TopicPartition};
 
 use crate::copy_identity::CopyIdentity;
-use crate::directory::LogDirectory;
 use crate::directory::strays::{StrayReason, mark_stray};
+use crate::directory::{LogDirectory, Restart};
 use crate::error::{IoContext as _, LogError};
 use crate::expectation::ExpectedLog;
 use crate::files::LogFiles;
 use crate::listing::DirectoryListing;
 use crate::log::PartitionLog;
-use crate::names::PARTITION_METADATA;
+use crate::names::{CHANGED_FILES_MARKER, PARTITION_METADATA};
 
 pub(crate) const PREFIX: &str = "owner.";
 
@@ -83,6 +83,14 @@ pub(crate) fn other_owner(
         listed => listed.context(|| format!("listing {}", path.display()))?,
     };
     Ok(marked_topics(&entries).find(|it| *it != named))
+}
+
+/// Removes the markers of the log at `path`, before the broker itself replaces the file that they
+/// identify.
+pub(crate) fn remove_markers(disk: &dyn Disk, path: &Path) -> io::Result<()> {
+    let entries = disk.list(path)?;
+    let mut markers = entries.iter().filter(|it| it.name.starts_with(PREFIX));
+    markers.try_for_each(|it| disk.remove_file(&path.join(&it.name)))
 }
 
 impl LogDirectory {
@@ -174,16 +182,36 @@ impl PartitionLog {
         own != 0 && differs.next() == Some(true) && differs.all(|it| it)
     }
 
+    /// Returns whether the log was copied from another log directory, such as another broker's, and
+    /// may have replaced this one's. An operator moves a log by hand after a clean shutdown, to a
+    /// directory without it.
+    fn is_copy_from_other_directory(&self, entries: &[Entry], restart: Restart) -> bool {
+        let Some(topic_id) = self.topic_id else {
+            return false;
+        };
+        let prefix = self.files.owner_marker_prefix(topic_id);
+        let suffix = format!(".{}", self.copy_number());
+        let mut markers = entries
+            .iter()
+            .filter(|it| it.name.starts_with(PREFIX))
+            .peekable();
+        let checkpointed = || self.files.environment.log_offsets(self.partition());
+        markers.peek().is_some()
+            && markers.all(|it| !it.name.starts_with(&prefix) && !it.name.ends_with(&suffix))
+            && (!restart.is_clean() || checkpointed().recovery_point.is_some())
+    }
+
     fn copy_number(&self) -> u128 {
         self.own_copy.as_ref().map_or(0, CopyIdentity::number)
     }
 
-    /// Marks a log that is being opened as this partition's. If it may come from another topic, it
-    /// must be compared with the other replicas.
+    /// Marks a log that is being opened as this partition's. If it may come from another topic or
+    /// copy, it must be compared with the other replicas.
     pub(crate) fn claim(
         &mut self,
         listing: &DirectoryListing,
         expected: ExpectedLog<'_>,
+        restart: Restart,
     ) -> Result<(), LogError> {
         let is_anonymous = listing.is_imported() && !has_topic_id(&listing.entries);
         let is_adopted =
@@ -191,10 +219,28 @@ impl PartitionLog {
         // Kafka before 2.8 has no topic IDs.
         let needs_id = expected.is_out_of_sync
             || !self.files.environment.is_imported && !self.files.is_metadata_log();
-        if (is_adopted || is_anonymous && needs_id) && !self.segments.is_empty() {
+        let was_written = (self.segments.iter()).any(|it| it.size > 0 || it.base > Offset::ZERO);
+        let may_differ = is_adopted
+            || is_anonymous && needs_id
+            || expected.has_other_replicas && self.has_other_files(listing, restart)?;
+        if may_differ && was_written {
             self.record_lost_files()?;
         }
+        self.load_active_marker(&listing.entries)?;
         self.ensure_owner_marker(&listing.entries)
+    }
+
+    /// Returns whether an operator has replaced files of the log. Even if they have the expected
+    /// length, they may come from a clone or another partition, or lack the last seconds.
+    fn has_other_files(
+        &self,
+        listing: &DirectoryListing,
+        restart: Restart,
+    ) -> Result<bool, LogError> {
+        Ok(self.is_other_copy(&listing.entries)
+            || self.is_copy_from_other_directory(&listing.entries, restart)
+            || listing.has(CHANGED_FILES_MARKER)
+            || self.has_other_active_segment(&listing.entries, restart)?)
     }
 
     /// Creates the marker unless it is among `entries`, and removes all others.

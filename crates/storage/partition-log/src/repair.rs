@@ -381,7 +381,7 @@ impl PartitionLog {
             self.corrupt_ranges.insert(index, rest.clone());
         }
         self.record_repair(*segment, bytes.start, offsets.start);
-        self.invalidate_after_repair(*segment, bytes.end);
+        self.invalidate_after_repair(*segment, &bytes);
         // If the repaired batches contain no transaction marker, the rebuild can wait until the
         // whole range is repaired.
         if (is_complete || has_marker)
@@ -403,7 +403,7 @@ impl PartitionLog {
         Ok(true)
     }
 
-    fn invalidate_after_repair(&mut self, base: Offset, end: u64) {
+    fn invalidate_after_repair(&mut self, base: Offset, bytes: &Range<u64>) {
         self.position_cache.clear();
         self.open_transaction_cache.clear();
         let last = self.segments.last().map(|segment| segment.base);
@@ -412,8 +412,9 @@ impl PartitionLog {
             .iter_mut()
             .find(|segment| segment.base == base)
         {
-            segment.size = segment.size.max(end);
-            (segment.first_crc, segment.last_batch) = (None, None);
+            segment.size = segment.size.max(bytes.end);
+            segment.first_crc.take_if(|_| bytes.start == 0);
+            segment.last_batch = None;
             // The indexes lack entries for the repaired range, so rebuild them on next use. The
             // active segment keeps its indexes, which are merely sparser there.
             segment.needs_index_rebuild |= last != Some(base);

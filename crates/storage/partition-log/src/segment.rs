@@ -8,6 +8,7 @@ use types::{Offset, Timestamp, TopicPartition};
 use crate::config::LogConfig;
 use crate::error::LogError;
 use crate::files::LogFiles;
+use crate::first_batch::CheckedChange;
 use crate::index::{Entry as _, Index, OffsetEntry, TimeEntry};
 use crate::last_batch::LastBatch;
 use crate::names::FileKind;
@@ -43,6 +44,7 @@ pub(crate) struct Segment {
     /// Checksum of the first batch. `None` unless this run has indexed or scrubbed the batch, or
     /// has found it in the segment list.
     pub(crate) first_crc: Option<u32>,
+    pub(crate) checked_change: CheckedChange,
     /// Largest timestamp in the segment. `None` until it is read.
     pub(crate) max_timestamp: Option<MaxTimestamp>,
     /// `None` unless this run has indexed the batch, or has found it in the segment list.
@@ -70,6 +72,7 @@ impl Segment {
             last_append_time: now,
             first_timestamp: None,
             first_crc: None,
+            checked_change: CheckedChange::default(),
             max_timestamp: Some(MaxTimestamp {
                 timestamp: Timestamp::NONE,
                 offset: base,

@@ -6,14 +6,17 @@
 //! Those remove it first. So do Kafka and earlier releases when they open the log, because of its
 //! name.
 
-use std::cell::OnceCell;
+mod file;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::sync::Arc;
 
 use environment::{File, OpenMode};
-use types::{LeaderEpoch, Now, Offset};
+use types::{Now, Offset};
 
+use self::file::ListedSizes;
+pub(crate) use self::file::SegmentList;
 use crate::directory::{Restart, read_if_present};
 use crate::error::{IoContext as _, LogError, allow_shortage};
 use crate::expectation::ExpectedLog;
@@ -22,7 +25,6 @@ use crate::log::PartitionLog;
 use crate::names::{CHANGED_FILES_MARKER, INTACT_LIST_FILE, SEGMENT_LIST_FILE};
 use crate::transaction_index::UNTRUSTED_INDEX_BYTES;
 
-const VERSION_LINE: &str = "1\n";
 const OWNER_PREFIX: &str = "owner ";
 
 /// The state of the log when the list was saved.
@@ -35,16 +37,6 @@ pub(crate) struct ListVersion {
     transaction_index_bytes: u64,
     first_batch_count: usize,
     replacement_count: u64,
-}
-
-#[derive(Clone, Copy, Debug)]
-struct ListedSizes {
-    log: u64,
-    transaction_index: u64,
-}
-
-fn checksum(text: &str) -> String {
-    crc32c::crc32c(text.as_bytes()).to_string()
 }
 
 /// How the segments in a directory differ from its list.
@@ -95,67 +87,6 @@ pub(crate) fn flush_list(saved: Option<Arc<dyn File>>) -> Result<(), LogError> {
     allow_shortage(flushed.context(|| "flushing the segment list".into())).map(drop)
 }
 
-/// A list that was read from its file.
-#[derive(Debug, Default)]
-pub(crate) struct SegmentList {
-    /// The lines after the version.
-    text: String,
-    sizes: BTreeMap<Offset, ListedSizes>,
-    /// The time of the file's last status change, once that is read.
-    pub(crate) changed_at: OnceCell<Option<(i64, i64)>>,
-}
-
-impl SegmentList {
-    /// A corrupt list is empty.
-    fn parse(content: &[u8]) -> Self {
-        let text = String::from_utf8_lossy(content);
-        let intact = (text.split_once('\n')).filter(|(crc, rest)| *crc == checksum(rest));
-        let lines = intact.and_then(|(_, rest)| rest.strip_prefix(VERSION_LINE));
-        let text = lines.unwrap_or_default().to_owned();
-        Self {
-            sizes: parse_sizes(&text),
-            text,
-            changed_at: OnceCell::new(),
-        }
-    }
-
-    pub(crate) fn lines(&self) -> impl DoubleEndedIterator<Item = &str> {
-        self.text.lines()
-    }
-
-    pub(crate) fn size_of(&self, base: Offset) -> Option<u64> {
-        self.sizes.get(&base).map(|it| it.log)
-    }
-
-    /// Returns whether `base` lies between two listed segments.
-    pub(crate) fn lacks_sealed_segment(&self, base: Offset) -> bool {
-        let next = self.sizes.range(base..).next();
-        self.sizes.range(..base).next().is_some() && next.is_some_and(|it| *it.0 > base)
-    }
-
-    fn end(&self) -> Option<Offset> {
-        let mut lines = self.lines().rev();
-        lines.find_map(|it| it.strip_prefix("end ")?.parse().ok().map(Offset))
-    }
-
-    fn last_epoch(&self) -> Option<LeaderEpoch> {
-        self.lines().next_back()?.parse().ok().map(LeaderEpoch)
-    }
-}
-
-fn parse_sizes(text: &str) -> BTreeMap<Offset, ListedSizes> {
-    let entries = text.lines().filter_map(|line| {
-        let (base, sizes) = line.split_once(' ')?;
-        let (log, transaction_index) = sizes.split_once(' ')?;
-        let sizes = ListedSizes {
-            log: log.parse().ok()?,
-            transaction_index: transaction_index.parse().ok()?,
-        };
-        Some((Offset(base.parse().ok()?), sizes))
-    });
-    entries.collect()
-}
-
 impl PartitionLog {
     /// Reads the list, and stores in `listing` how the segments differ from it. Returns where
     /// those of another log are set aside.
@@ -177,13 +108,19 @@ impl PartitionLog {
             self.load_first_batches(&list, restart, listing.has(CHANGED_FILES_MARKER))?,
             self.cleaned_end(),
         );
-        let (compacted, foreign): (Vec<_>, _) =
+        let (compacted, mut foreign): (Vec<_>, Vec<_>) =
             replaced.into_iter().partition(|it| *it < cleaned_end);
-        for base in compacted {
-            list.sizes.entry(base).and_modify(|it| it.log = 0);
+        list.mark_as_older(compacted);
+        if expected.has_other_replicas
+            && let Some(active) = self.find_foreign_active_segment(&listing.entries, restart)?
+        {
+            // Neither the list nor the checkpoints need to know of its records.
+            self.record_lost_files()?;
+            foreign.push(active);
         }
         let foreign =
             self.discard_foreign_segments(foreign, &list, expected.stray_percent_max, now)?;
+        list.mark_as_older(self.load_last_batches(&list));
         listing.listed = self.compare_with_list(&list, listing, restart)?;
         Ok(foreign)
     }
@@ -194,7 +131,7 @@ impl PartitionLog {
         format!("{OWNER_PREFIX}{topic_id} {index}")
     }
 
-    /// The list of another partition is empty.
+    /// Reads a list. Returns an empty one if it names another partition.
     fn read_segment_list(&self, name: &str) -> Result<SegmentList, LogError> {
         let list = SegmentList::parse(&self.read_list(name)?);
         let owner = list
@@ -223,7 +160,7 @@ impl PartitionLog {
         listing: &DirectoryListing,
         restart: Restart,
     ) -> Result<ListComparison, LogError> {
-        let mut sizes = self.load_sizes(list);
+        let mut sizes = list.sizes.clone();
         self.segment_list_version = ListVersion {
             first_base: sizes.keys().next().copied().unwrap_or_default(),
             active_base: sizes.keys().next_back().copied().unwrap_or_default(),
@@ -264,16 +201,6 @@ impl PartitionLog {
         // This makes the list outdated, so that the next start does not repeat the recovery.
         self.replacement_count += u64::from(!comparison.suspect.is_empty());
         Ok(comparison)
-    }
-
-    /// Returns the sizes in a list. An older version of a compacted segment is recognized by being
-    /// larger than its entry, so the entry of one that has the same size is returned as 0.
-    fn load_sizes(&mut self, list: &SegmentList) -> BTreeMap<Offset, ListedSizes> {
-        let mut sizes = list.sizes.clone();
-        for base in self.load_last_batches(list) {
-            sizes.entry(base).and_modify(|it| it.log = 0);
-        }
-        sizes
     }
 
     fn compare_segments(
@@ -352,7 +279,9 @@ impl PartitionLog {
         if returned.is_empty() {
             return Ok(());
         }
-        let intact = self.load_sizes(&self.read_segment_list(INTACT_LIST_FILE)?);
+        let mut intact = self.read_segment_list(INTACT_LIST_FILE)?;
+        intact.mark_as_older(self.load_last_batches(&intact));
+        let intact = intact.sizes;
         for (index, segment) in returned.iter().filter_map(|it| self.segment_at(*it)) {
             let Some(former) = intact.get(&segment.base) else {
                 continue;
@@ -400,6 +329,7 @@ impl PartitionLog {
     /// Writes the list if it is outdated, and then returns the unflushed file. A lack of space or
     /// file descriptors is not an error.
     pub(crate) fn save_segment_list(&mut self) -> Result<Option<Arc<dyn File>>, LogError> {
+        self.prune_missing_first_crcs();
         let version = self.current_list_version();
         let is_trivial =
             |it: ListVersion| it.active_base == Offset::ZERO && it.transaction_index_bytes == 0;
@@ -414,7 +344,7 @@ impl PartitionLog {
         {
             return Ok(None);
         }
-        let mut text = format!("{VERSION_LINE}{}\n", self.list_owner_line());
+        let mut text = self.list_owner_line() + "\n";
         text.extend(
             self.segments
                 .iter()
@@ -423,10 +353,7 @@ impl PartitionLog {
         text.extend(self.first_batch_lines().chain(self.last_batch_lines()));
         text += &format!("end {}\n", self.log_end);
         text.extend(self.known_last_epoch().map(|it| format!("{it}\n")));
-        let (path, content) = (
-            self.files.path(SEGMENT_LIST_FILE),
-            format!("{}\n{text}", checksum(&text)),
-        );
+        let (path, content) = (self.files.path(SEGMENT_LIST_FILE), file::encode(&text));
         // Emptying the file first would make ext4 flush it when it is closed.
         let written = self
             .files

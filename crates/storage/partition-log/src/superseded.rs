@@ -7,7 +7,6 @@ use std::path::PathBuf;
 
 use types::{Now, Offset};
 
-use crate::TailCause;
 use crate::error::{LogError, allow_shortage};
 use crate::log::PartitionLog;
 use crate::names::{FileKind, file_name};
@@ -25,19 +24,20 @@ impl PartitionLog {
     ) -> Result<Option<PathBuf>, LogError> {
         let bases = self.find_superseded(listed)?;
         // They may have been missing when their neighbors were merged.
-        let kept = self.set_segments_aside(&bases, percent_max, now)?;
+        let options = SetAsideOptions::precaution(percent_max);
+        let kept = self.set_segments_aside(&bases, options, now)?;
         if kept.is_some() || percent_max == 0 {
             self.remove_segments(&bases)?;
         }
         Ok(kept)
     }
 
-    /// Copies whole segments to a stray that does not expire (blocking). Returns `None` if there
-    /// are none, or there is no space.
+    /// Copies whole segments to a stray (blocking). Returns `None` if there are none, or there is
+    /// no space.
     pub(crate) fn set_segments_aside(
         &mut self,
         bases: &[Offset],
-        percent_max: u32,
+        options: SetAsideOptions,
         now: Now,
     ) -> Result<Option<PathBuf>, LogError> {
         let Some((last, _)) = bases.last().and_then(|it| self.segment_at(*it)) else {
@@ -45,11 +45,6 @@ impl PartitionLog {
         };
         let segments = self.segments.iter().filter(|it| bases.contains(&it.base));
         let pieces = segments.map(Piece::whole).collect();
-        let options = SetAsideOptions {
-            cause: TailCause::Precaution,
-            expires: false,
-            percent_max,
-        };
         let end = match &self.segments[last..] {
             // The log end offset is not known yet.
             [it] => self.end_of_file(it.base, &file_name(it.base, FileKind::Log), it.size)?,

@@ -34,6 +34,17 @@ pub struct SetAsideOptions {
     pub percent_max: u32,
 }
 
+impl SetAsideOptions {
+    /// Returns the options for a precaution that does not expire.
+    pub(crate) fn precaution(percent_max: u32) -> Self {
+        Self {
+            cause: TailCause::Precaution,
+            expires: false,
+            percent_max,
+        }
+    }
+}
+
 #[derive(Debug)]
 pub enum SetAsideProgress {
     /// The caller must run this job until [`TailCopy::is_finished`], and then call again.

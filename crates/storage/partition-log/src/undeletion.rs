@@ -5,14 +5,13 @@ use std::ops::Range;
 use environment::OpenMode;
 use types::{Now, Offset};
 
-use crate::TailCause;
 use crate::directory::Restart;
 use crate::error::{IoContext as _, LogError, allow_shortage};
 use crate::listing::DirectoryListing;
 use crate::log::PartitionLog;
 use crate::names::{FileKind, GAP_LIST_FILE, file_name};
 use crate::segment::Segment;
-use crate::tail_copy::{Piece, SetAsideOptions};
+use crate::tail_copy::SetAsideOptions;
 
 fn gap_entry(segment: &Segment, gap: Range<Offset>) -> String {
     format!(
@@ -103,14 +102,12 @@ impl PartitionLog {
         percent_max: u32,
         now: Now,
     ) -> Result<(), LogError> {
-        let pieces = self.segments.iter().take(count).map(Piece::whole).collect();
+        let bases = Vec::from_iter(self.segments.iter().take(count).map(|it| it.base));
         let options = SetAsideOptions {
-            cause: TailCause::Precaution,
             expires: true,
-            percent_max,
+            ..SetAsideOptions::precaution(percent_max)
         };
-        let end = self.segment_end(count.saturating_sub(1));
-        allow_shortage(self.set_aside_blocking(pieces, end, options, now)).map(drop)
+        self.set_segments_aside(&bases, options, now).map(drop)
     }
 
     /// Returns where the log starts if it continues some of the first `count` segments.

@@ -1,17 +1,20 @@
 //! Files are shortened or replaced while their broker runs.
 
-use std::collections::BTreeMap;
 use std::io;
 use std::path::Path;
+use std::sync::Arc;
 
 use environment::{Disk as _, OpenMode};
-use environment_sim::{Crash, DiskFault, DiskOperation, SimDisk};
+use environment_sim::{Crash, DiskFault, DiskOperation, Random, SimDisk, SimEntropy};
+use partition_log::{ClusterIdentity, FileCache, LogDirectory};
 use scenarios::{Fixture, TOPIC, TOPIC_RESOURCE, alter_log_dir_request, sized_fetch_request};
+use types::{BrokerEpoch, BrokerId};
 
 use crate::ledger::{
     SHORT_RETENTION, assert_recovers_with, leader, read_all, recover, set_aside, setups,
     start_ledger, stored, try_write, write,
 };
+use crate::restored_files::{overwrite, read_files};
 use crate::restores::back_up;
 
 fn segment(base: i64) -> String {
@@ -128,25 +131,20 @@ fn running_node_leaves_the_backup_that_replaces_its_directory_unchanged() {
     ] {
         let fixture = &mut start_ledger(1, setups().next().unwrap(), "");
         let disk = fixture.disk(member);
-        let read_files = || {
-            let paths = disk.files_below(directory.as_ref()).into_iter();
-            BTreeMap::from_iter(paths.map(|it| (it.clone(), disk.read(it.as_ref()).unwrap())))
-        };
-        let backup = read_files();
+        let backup = read_files(&disk, directory);
         fixture.alter_config((TOPIC_RESOURCE, TOPIC), "retention.ms", "-1");
         write(fixture, 1);
         disk.rename(directory.as_ref(), "/old".as_ref()).unwrap();
-        for (path, content) in &backup {
-            disk.create_dir_all(Path::new(path).parent().unwrap())
-                .unwrap();
-            disk.write_atomically(path.as_ref(), content).unwrap();
-        }
+        overwrite(&disk, backup.clone());
         fixture.cluster.crash(3, Crash::Process);
         fixture.wait_until("the exit", |it| {
             try_write(it, 2);
             it.exit_reason(member).is_some()
         });
-        assert!(read_files() == backup, "{directory} of member {member}");
+        assert!(
+            read_files(&disk, directory) == backup,
+            "{directory} of member {member}"
+        );
     }
 }
 
@@ -174,6 +172,21 @@ fn node_keeps_running_while_one_of_its_identifying_files_is_in_place() {
             it.exit_reason(1).is_some()
         });
     }
+}
+
+#[test]
+fn directory_without_its_guard_file_stays_usable_after_it_gets_a_cluster_id() {
+    let disk = SimDisk::new();
+    let files = Arc::new(FileCache::new(Arc::new(disk.clone()), 4));
+    let identity = ClusterIdentity {
+        cluster_id: None,
+        node_id: BrokerId(1),
+    };
+    let entropy = SimEntropy::new(Random::new(7));
+    let directory = LogDirectory::open(files, &entropy, "/data".as_ref(), &identity).unwrap();
+    disk.remove_file("/data/highwater-guard".as_ref()).unwrap();
+    directory.set_cluster_id("cluster").unwrap();
+    assert!(directory.close_clean(BrokerEpoch(1)).unwrap());
 }
 
 #[test]

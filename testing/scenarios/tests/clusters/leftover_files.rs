@@ -6,7 +6,10 @@ use environment::Disk as _;
 use environment_sim::{Crash, DiskFault, DiskOperation};
 use scenarios::{Fixture, TOPIC, TOPIC_RESOURCE};
 
-use crate::ledger::{leader, read_all, recover, setups, start_ledger, write};
+use crate::ledger::{
+    SHORT_RETENTION, assert_recovers_with, leader, read_all, recover, set_aside, setups,
+    start_ledger, write,
+};
 use crate::volumes::{copy_log, move_log, use_directories};
 
 /// Starts a cluster in which member 1 has three directories, and the only replica in `/data`.
@@ -328,4 +331,23 @@ fn run_is_not_stored_before_its_substitutes() {
     });
     assert!(fixture.is_serving(1));
     assert_eq!(last_run(fixture), before);
+}
+
+#[test]
+fn backups_of_deleted_topic_expire_in_every_directory() {
+    let fixture = &mut start_ledger(1, setups().next().unwrap(), SHORT_RETENTION);
+    copy_log(fixture, 1, "/data", "/backup");
+    fixture.delete_topic(TOPIC);
+    fixture.create_assigned_topic(TOPIC, &[&[2, 3, 4]], &[]);
+    write(fixture, 7);
+    restart_with(fixture, "/b,/data", |_| {});
+    restart_with(fixture, "/b,/data", |it| {
+        let log = format!("/data/{TOPIC}-0");
+        it.disk(1).remove_dir_all(log.as_ref()).unwrap();
+        for directory in ["/b", "/data"] {
+            copy_log(it, 1, "/backup", directory);
+        }
+    });
+    assert_recovers_with(fixture, &[7]);
+    fixture.wait_until("the expiry", |it| set_aside(it, 1).is_empty());
 }

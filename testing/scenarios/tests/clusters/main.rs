@@ -9,6 +9,7 @@ mod changed_files;
 mod client_requests;
 mod compacted;
 mod coordinator_links;
+mod copied_logs;
 mod cordoned_directories;
 mod corrupt_epochs;
 mod corrupt_leader;

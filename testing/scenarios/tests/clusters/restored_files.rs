@@ -1,6 +1,7 @@
 //! A backup is copied into a broker's log directory without a reboot. The intact replicas keep
 //! their records.
 
+use std::collections::BTreeMap;
 use std::path::Path;
 
 use environment::{Disk as _, OpenMode};
@@ -10,6 +11,27 @@ use scenarios::{Fixture, TOPIC, TOPIC_RESOURCE};
 use crate::ledger::{
     assert_recovers_with, recover, setups, start_ledger, stored, try_write, write,
 };
+
+/// The content of each file by its path.
+pub(crate) type Files = BTreeMap<String, Vec<u8>>;
+
+pub(crate) fn read_files(disk: &SimDisk, directory: &str) -> Files {
+    let read = |path: String| Some((path.clone(), disk.inspect(path.as_ref(), <[u8]>::to_vec)?));
+    let paths = disk.files_below(directory.as_ref());
+    paths.into_iter().filter_map(read).collect()
+}
+
+/// Copies files into the existing ones, as `cp` does.
+pub(crate) fn overwrite(disk: &SimDisk, files: impl IntoIterator<Item = (String, Vec<u8>)>) {
+    for (path, content) in files {
+        let path = Path::new(&path);
+        disk.create_dir_all(path.parent().expect("a parent"))
+            .and_then(|()| disk.open(path, OpenMode::Truncate))
+            .and_then(|it| it.write_all_at(&[&content], 0))
+            .expect("a working disk");
+    }
+    disk.sync_volume("/data".as_ref()).expect("a working disk");
+}
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum CopyMethod {
@@ -50,14 +72,8 @@ impl CopyMethod {
                 }
             }
         }
-        for path in source.files_below(root).iter().filter(|it| !is_skipped(it)) {
-            let path = Path::new(path);
-            let content = source.read(path).expect("readable");
-            (disk.create_dir_all(path.parent().expect("a parent"))).expect("created");
-            let file = disk.open(path, OpenMode::Truncate).expect("created");
-            file.write_all_at(&[&content], 0).expect("written");
-        }
-        disk.sync_volume(root).expect("flushed");
+        let files = read_files(&source, "/data").into_iter();
+        overwrite(disk, files.filter(|(path, _)| !is_skipped(path)));
     }
 }
 

@@ -172,9 +172,7 @@ fn group_follows_rewind_that_metadata_has_lost() {
     (0..3).for_each(|_| write(fixture, 2));
     restore(fixture, &[metadata]);
     // The metadata does not know the new disk, which could also be that of a clone.
-    let (directories, now) = (["/empty".into()], fixture.cluster.simulation.wall());
-    let metadata = node::RestoredMetadata::SameOrigin;
-    node::declare_restore(&fixture.disk(2), &directories, metadata, now).unwrap();
+    fixture.declare(2, "/empty", node::RestoredMetadata::SameOrigin);
     recover(fixture);
     assert_eq!(committed_offset(fixture).0, 0);
 }

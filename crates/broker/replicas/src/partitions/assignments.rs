@@ -1,6 +1,6 @@
 //! Applies metadata changes to the replicas on this broker.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use metadata::{Delta, Image, PartitionChange, PartitionRegistration, RemovalCause};
@@ -28,11 +28,11 @@ enum Removal {
 impl Replicas {
     /// Opens, updates and closes replicas according to a metadata delta.
     pub fn apply(&self, cx: &mut Context<'_>, image: &Image, delta: &Delta) {
-        let reconfigured = self.apply_configs(cx, image, delta);
+        // Partitions whose role may change although their metadata does not.
+        let mut affected = self.apply_configs(cx, image, delta);
         self.substitutes.apply(self.shared.id, image, delta);
-        let abandoned_rewinds = self
-            .substitutes
-            .set_rewinds_recorded(image.is_in_recorded_term());
+        let records_rewinds = image.is_in_recorded_term();
+        affected.extend(self.substitutes.set_rewinds_recorded(records_rewinds));
         for (id, removal) in &delta.removed_topics {
             self.host_deferred_replicas(cx, image, &removal.last_state);
             let cause = match removal.cause {
@@ -56,7 +56,7 @@ impl Replicas {
                 self.stop_hosting(cx, *id, index, Removal::Unconfirmed);
             }
         }
-        for (id, index) in abandoned_rewinds.into_iter().chain(reconfigured) {
+        for (id, index) in affected {
             if let Some(after) = image
                 .topics()
                 .by_id(id)
@@ -339,7 +339,7 @@ impl Replicas {
         cx: &mut Context<'_>,
         image: &Image,
         delta: &Delta,
-    ) -> Vec<PartitionKey> {
+    ) -> BTreeSet<PartitionKey> {
         let topics: Vec<&str> = delta
             .configs
             .keys()
@@ -348,10 +348,10 @@ impl Replicas {
             .collect();
         let brokers = delta.changes_broker_settings();
         if topics.is_empty() && !brokers {
-            return Vec::new();
+            return BTreeSet::new();
         }
         log_corrected_values(image, delta);
-        let (mut by_topic, mut may_lead) = (BTreeMap::new(), Vec::new());
+        let (mut by_topic, mut may_lead) = (BTreeMap::new(), BTreeSet::new());
         for hosted in self.partitions.all() {
             if brokers || topics.contains(&hosted.name.topic.as_str()) {
                 let settings = by_topic
@@ -366,7 +366,7 @@ impl Replicas {
                 let (topic_id, index) = (hosted.topic_id, hosted.name.partition);
                 let leader = image.partition(topic_id, index).map(|it| it.leader);
                 if leader == Some(self.shared.id) && hosted.lock().log.has_lost_files() {
-                    may_lead.push((topic_id, index));
+                    may_lead.insert((topic_id, index));
                 }
             }
         }

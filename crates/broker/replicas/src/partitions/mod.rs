@@ -41,6 +41,7 @@ pub(crate) use follow::{
 };
 pub use hosted::{HostedPartition, PartitionState};
 pub use in_doubt::{InDoubtTransaction, MarkerPosition};
+pub use origin::initial_stamp;
 pub use partition_settings::PartitionSettings;
 pub(crate) use proposals::Proposals;
 pub use read::{ConsumerOptions, ReadFailure, ReadOutcome, ReadRequest, Reader};

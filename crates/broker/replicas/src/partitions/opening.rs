@@ -270,6 +270,7 @@ fn open_log(
         end_policy: end_policy(directory, new),
         is_out_of_sync: !partition.counts_as_complete(local),
         branches: Some(&partition.branches),
+        has_other_replicas: partition.replicas != [local],
         follows_leader: partition.has_other_leader(local),
         stray_percent_max: new.settings.stray_percent_max,
     };

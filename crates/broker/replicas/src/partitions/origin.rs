@@ -206,8 +206,7 @@ impl Origins<'_> {
         let is_exchanged = partition.replicas.len() > 1
             && partition.counts_as_complete(self.local)
             && is_former_branch(log, partition);
-        // A copy of the checkpointed length may come from a clone, or lack the last seconds.
-        if is_exchanged || log.was_copied() && partition.replicas != [self.local] {
+        if is_exchanged {
             log.record_lost_files()?;
         }
         let cause = if is_missing {
@@ -400,11 +399,15 @@ pub(super) fn is_declared_restored(directory: &LogDirectory) -> bool {
         .is_some_and(HistoryStamp::declares_restore)
 }
 
+/// Returns the history stamp that a directory had at startup.
+#[must_use]
+pub fn initial_stamp(directory: &LogDirectory) -> Option<HistoryStamp> {
+    HistoryStamp::parse(directory.initial_history_stamp()?)
+}
+
 /// Returns whether `image` may lack changes that were applied to the directory before this start.
 pub(super) fn is_rolled_back(directory: &LogDirectory, image: &Image) -> bool {
-    let stamp = directory
-        .initial_history_stamp()
-        .and_then(HistoryStamp::parse);
+    let stamp = initial_stamp(directory);
     stamp.is_some_and(|it| image.check_stamp(it) != StampCheck::Contained)
         || stamp.map_or(LeaderEpoch(0), |it| it.rollback) != image.last_rollback()
 }

@@ -20,7 +20,7 @@ use super::{DirectoryHandle, read_if_present};
 use crate::error::{IoContext, LogError};
 use crate::files::allow_missing;
 use crate::names::PARTITION_METADATA;
-use crate::text_files;
+use crate::{owner_marker, text_files};
 
 const NEW_LOGS_FILE: &str = ".highwater-new-logs";
 
@@ -157,7 +157,8 @@ fn restore_partition_metadata(
     if !is_lost || !disk.exists(directory) {
         return Ok(());
     }
-    disk.write_atomically(&path, &text_files::write_partition_metadata(id))
+    owner_marker::remove_markers(disk, directory)
+        .and_then(|()| disk.write_atomically(&path, &text_files::write_partition_metadata(id)))
         .context(|| format!("writing {}", path.display()))
 }
 

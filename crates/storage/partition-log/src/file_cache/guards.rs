@@ -9,7 +9,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 
 use environment::{Disk, File, FileId, OpenMode};
 use fail_stop::Mutex;
@@ -27,13 +27,14 @@ type KnownFiles = Arc<[KnownFile]>;
 struct KnownFile {
     path: PathBuf,
     id: FileId,
-    /// Whether the node holds it open. Otherwise a later file may reuse its inode number.
-    is_open: bool,
+    /// Unless the node still holds the file open, a later one may reuse its inode number.
+    handle: Option<Weak<dyn File>>,
 }
 
 impl KnownFile {
     fn matches(&self, found: FileId) -> bool {
-        found.may_be_same_file(self.id) && (self.is_open || found.created_at == self.id.created_at)
+        let is_open = (self.handle.as_ref()).is_some_and(|it| it.strong_count() > 0);
+        found.may_be_same_file(self.id) && (is_open || found.created_at == self.id.created_at)
     }
 }
 
@@ -48,8 +49,8 @@ pub(crate) struct DirectoryGuards {
 }
 
 impl DirectoryGuards {
-    /// Starts to guard a formatted log directory. The caller must keep the returned file open, so
-    /// that the file system does not reuse its ID.
+    /// Starts to guard a formatted log directory. While the returned file is open, the file system
+    /// does not reuse its ID.
     pub(crate) fn add(&self, disk: &dyn Disk, directory: &Path) -> io::Result<Arc<dyn File>> {
         let paths = [GUARD_FILE, META_PROPERTIES_FILE].map(|it| directory.join(it));
         let open = |index: usize, mode| disk.open(&paths[index], mode).map(|it| (index, it));
@@ -59,12 +60,8 @@ impl DirectoryGuards {
             .or_else(|_| open(1, OpenMode::Read))?;
         let mut known = Vec::new();
         for (index, path) in paths.into_iter().enumerate() {
-            let is_open = index == open_index;
-            known.extend(file_id_if_present(disk, &path)?.map(|id| KnownFile {
-                path,
-                id,
-                is_open,
-            }));
+            let handle = (index == open_index).then(|| Arc::downgrade(&file));
+            known.extend(file_id_if_present(disk, &path)?.map(|id| KnownFile { path, id, handle }));
         }
         self.opened
             .lock()

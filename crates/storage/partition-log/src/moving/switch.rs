@@ -74,6 +74,7 @@ impl PartitionLog {
         if let Err(error) = marked.and_then(|()| self.save_segment_list()) {
             return Ok(SwitchOutcome::DestinationFailed(error));
         }
+        self.create_active_marker();
         self.forget_old_files();
         self.publish_state(LogState::Open);
         Ok(SwitchOutcome::Moved)

@@ -20,11 +20,13 @@ fn log_has_no_directory_before_first_append() {
     let outcome = fixture.log().read(&read_to_end(0)).unwrap();
     assert!(outcome.records.is_empty() && outcome.reached_end);
     fixture.append(0, &["one"]);
+    let crc = fixture.log().header_at(Offset(0)).unwrap().unwrap().crc;
     let names = fixture.disk.file_names(&log_path());
     assert_eq!(
         names,
         [
             "00000000000000000000.log",
+            &format!("active.0.{crc}"),
             &format!(
                 "owner.AAAAAAAAAAAAAAAAAAASZw.0.{}.0.0",
                 fixture.directory().id()

@@ -1,4 +1,6 @@
-//! Files of another partition were copied into a log while its broker was stopped.
+//! Files of another partition were copied into a log.
+
+use std::sync::atomic::Ordering::Relaxed;
 
 use environment::Disk as _;
 use partition_log::{ExpectedLog, LogError};
@@ -27,6 +29,7 @@ fn open_with_strays(fixture: &mut Fixture) -> Result<(), LogError> {
     let directory = fixture.open_directory();
     let expected = ExpectedLog {
         stray_percent_max: 10,
+        has_other_replicas: true,
         ..Some(TopicId::from_u128(4711)).into()
     };
     let config = fixture.config.clone();
@@ -63,7 +66,7 @@ fn unlisted_segments_that_come_with_a_foreign_one_are_set_aside() {
     for base in &segment_bases(other)[..2] {
         copy_segment(other, fixture, *base);
     }
-    fixture.open();
+    open_with_strays(fixture).unwrap();
     repair_all(fixture, intact, 1);
     assert_eq!(fixture.values(), intact.values());
 }
@@ -96,6 +99,98 @@ fn foreign_segment_stays_if_it_cannot_be_set_aside() {
     let error = open_with_strays(fixture).unwrap_err();
     assert!(error.to_string().contains("no space"), "{error}");
     assert!(fixture.disk.exists(&segment_path(0, "log")));
+}
+
+#[test]
+fn foreign_segment_is_not_deleted_if_nothing_may_be_set_aside() {
+    let fixture = &mut flushed_log(40);
+    fixture.close_clean();
+    copy_segment(&other_log(60), fixture, 0);
+    let error = fixture.try_open_log(fixture.open_directory()).unwrap_err();
+    let remedy = "Move 00000000000000000000.log away";
+    assert!(error.to_string().contains(remedy), "{error}");
+    assert!(fixture.disk.exists(&segment_path(0, "log")));
+}
+
+#[test]
+fn periodic_check_finds_a_foreign_segment_of_the_same_size() {
+    let [intact, other] = ["x", "y"].map(|value| {
+        move || {
+            let mut fixture = Fixture::new(small_config());
+            (0..40).for_each(|_| _ = fixture.append(0, &[&value.repeat(40)]));
+            fixture
+        }
+    });
+    let bases = segment_bases(&intact());
+    for base in [bases[0], *bases.last().unwrap()] {
+        let fixture = &mut intact();
+        assert!(!fixture.log().segment_check(..).finds_loss().unwrap());
+        copy_segment(&other(), fixture, base);
+        assert!(fixture.log().segment_check(..).finds_loss().unwrap());
+        let now = fixture.now;
+        let result = fixture.log().isolate_missing_files(now);
+        assert!(matches!(result, Err(LogError::Frozen(_))), "{result:?}");
+        fixture.crash_process();
+        open_with_strays(fixture).unwrap();
+        assert!(fixture.log().has_lost_files(), "{base}");
+    }
+}
+
+#[test]
+fn periodic_check_reads_a_segment_only_once_after_a_change() {
+    for (wall, checks) in [(1 << 50, 0), (1_000_000, 1)] {
+        let fixture = &mut flushed_log(40);
+        fixture.now.wall = types::Timestamp(wall);
+        fixture.restart_clean();
+        for check in 0..=checks {
+            let reads_until_failure = u64::from(check == checks);
+            (fixture.disk.reads_until_failure).store(reads_until_failure, Relaxed);
+            assert!(!fixture.log().segment_check(..).finds_loss().unwrap());
+        }
+        assert_eq!(fixture.disk.reads_until_failure.load(Relaxed), 1);
+    }
+}
+
+#[test]
+fn longer_active_segment_of_another_log_needs_a_comparison_after_a_kill() {
+    for base in [None, Some(0), Some(segment_bases(&other_log(300))[1])] {
+        let fixture = &mut Fixture::new(small_config());
+        fixture.append(0, &["first", "second"]);
+        fixture.crash_process();
+        base.inspect(|it| copy_segment(&other_log(300), fixture, *it));
+        open_with_strays(fixture).unwrap();
+        assert_eq!(fixture.log().has_lost_files(), base.is_some(), "{base:?}");
+    }
+}
+
+#[test]
+fn own_truncations_and_rolls_need_no_comparison() {
+    for end in [0, 2, segment_bases(&flushed_log(40))[2], 78] {
+        let fixture = &mut flushed_log(40);
+        let now = fixture.now;
+        fixture.log().truncate_to(Offset(end), now).unwrap();
+        for _ in 0..2 {
+            fixture.crash_process();
+            open_with_strays(fixture).unwrap();
+            assert!(!fixture.log().has_lost_files(), "{end}");
+            fixture.append(4, &["other"]);
+        }
+    }
+}
+
+#[test]
+fn repair_of_a_later_batch_keeps_the_first_one_listed() {
+    let (fixture, intact) = (&mut flushed_log(40), &mut flushed_log(40));
+    let mut content = fixture.disk.content(&segment_path(0, "log"));
+    content[400] ^= 1;
+    fixture.disk.set_content(&segment_path(0, "log"), content);
+    scrub(fixture, 1 << 20);
+    repair_all(fixture, intact, 1);
+    fixture.close_clean();
+    let list = fixture
+        .disk
+        .content(&log_path().join("segment-list.deleted"));
+    assert!(String::from_utf8(list).unwrap().contains("\nfirst 0 "));
 }
 
 #[test]

@@ -65,6 +65,19 @@ fn no_operation_changes_the_returned_segments() {
 }
 
 #[test]
+fn leader_does_not_overwrite_a_longer_segment_between_two_checks() {
+    let (mut fixture, mut original) = (Fixture::new(small_config()), Fixture::new(small_config()));
+    fixture.append(0, &["new"]);
+    fill(&mut original, 3);
+    let path = segment_path(0, "log");
+    let content = original.disk.content(&path);
+    fixture.disk.set_content(&path, content.clone());
+    let result = fixture.try_append(0, &["newer"]);
+    assert!(matches!(result, Err(LogError::Frozen(_))), "{result:?}");
+    assert_eq!(fixture.disk.content(&path), content);
+}
+
+#[test]
 fn first_append_notices_a_log_without_its_first_segment() {
     let mut fixture = Fixture::new(small_config());
     fixture.log().ensure_directory().unwrap();

@@ -133,9 +133,11 @@ fn delete_first_record(cluster: &Cluster) -> Result<(), Failure> {
 }
 
 fn undo_deletion(context: &Context, node: i32) -> Result<(), Failure> {
-    for log in log_paths(context, node, UNDONE)? {
-        for entry in fs::read_dir(&log).into_iter().flatten().flatten() {
-            let path = entry.path();
+    let logs = log_paths(context, node, UNDONE)?;
+    for log in logs.iter().filter(|it| it.exists()) {
+        let failure = |error| format!("cannot list {}: {error}", log.display());
+        for entry in fs::read_dir(log).map_err(failure)? {
+            let path = entry.map_err(failure)?.path();
             if path.extension().is_some_and(|it| it == "start")
                 || path.ends_with("leader-epoch-checkpoint")
             {

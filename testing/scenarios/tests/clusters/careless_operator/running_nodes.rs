@@ -4,11 +4,10 @@
 //! The other replicas keep the partition writable, no acknowledged record is lost, and the broker
 //! destroys no record that it was given.
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::path::Path;
+use std::collections::BTreeSet;
 
 use bytes::Bytes;
-use environment::{Disk as _, OpenMode};
+use environment::Disk as _;
 use environment_sim::{Crash, SimDisk};
 use scenarios::{Fixture, TOPIC, TOPIC_RESOURCE, seeds};
 
@@ -17,31 +16,16 @@ use crate::ledger::{
     REPLICAS, SHORT_RETENTION, Setup, has_unaccepted_rollback, leader, numbers_in, read_all,
     recover, set_aside, setups, start_ledger, stored, try_write,
 };
-
-/// The content of each file by its path.
-type Backup = BTreeMap<String, Vec<u8>>;
+use crate::restored_files::{Files, overwrite, read_files};
 
 fn partition_directory() -> String {
     format!("/data/{TOPIC}-0")
 }
 
-fn back_up(disk: &SimDisk, directory: &str) -> Backup {
-    let paths = disk.files_below(directory.as_ref()).into_iter();
-    paths
-        .map(|it| (it.clone(), disk.read(it.as_ref()).expect("readable")))
-        .collect()
-}
-
-/// Copies the files below `directory` into the existing ones, as `cp` does.
-fn copy_back(disk: &SimDisk, backup: &Backup, directory: &str) {
-    for (path, content) in backup.iter().filter(|it| it.0.starts_with(directory)) {
-        let path = Path::new(path);
-        disk.create_dir_all(path.parent().expect("a parent"))
-            .and_then(|()| disk.open(path, OpenMode::Truncate))
-            .and_then(|it| it.write_all_at(&[content], 0))
-            .expect("a working disk");
-    }
-    disk.sync_volume("/".as_ref()).expect("a working disk");
+/// Copies the files below `directory` into the existing ones.
+fn copy_back(disk: &SimDisk, backup: &Files, directory: &str) {
+    let files = backup.clone().into_iter();
+    overwrite(disk, files.filter(|it| it.0.starts_with(directory)));
 }
 
 struct History {
@@ -87,7 +71,7 @@ impl History {
     }
 
     /// Replaces the partition's directory or the whole log directory with a backup.
-    fn replace_directory(&mut self, member: usize, backup: &Backup) {
+    fn replace_directory(&mut self, member: usize, backup: &Files) {
         let directory = [&partition_directory(), "/data"][self.fixture.random_index(2)].to_owned();
         println!("member {member}: replacing {directory}");
         let disk = self.fixture.disk(member);
@@ -113,7 +97,7 @@ impl History {
     fn restore_one_of_three(&mut self) {
         let member = REPLICAS[self.fixture.random_index(REPLICAS.len())];
         let disk = self.fixture.disk(member);
-        let backup = back_up(&disk, "/data");
+        let backup = read_files(&disk, "/data");
         self.write();
         match self.fixture.random_index(3) {
             0 => {
@@ -145,7 +129,7 @@ impl History {
         let (disk, directory) = (self.fixture.disk(member), partition_directory());
         self.write();
         self.fixture.stop_node(member);
-        let original = back_up(&disk, "/data");
+        let original = read_files(&disk, "/data");
         disk.remove_dir_all(directory.as_ref()).expect("removed");
         self.resume(member);
         match self.fixture.random_index(3) {

@@ -3,7 +3,6 @@
 //!
 //! Each replica then serves exactly the acknowledged records when it leads.
 
-use std::collections::BTreeMap;
 use std::path::Path;
 use std::time::Duration;
 
@@ -15,9 +14,7 @@ use crate::ledger::{
     OLD_METADATA, REPLICAS, Setup, delete_records, leader, read_from, recover, setups,
     start_ledger, write,
 };
-
-/// File contents by path.
-type Files = BTreeMap<String, Vec<u8>>;
+use crate::restored_files::{Files, read_files};
 
 const VICTIM: usize = 1;
 const PROPERTIES: &str = "log.cleaner.backoff.ms=2000\n\
@@ -75,14 +72,6 @@ enum Source {
 
 fn choose<T: Copy>(fixture: &mut Fixture, values: &[T]) -> T {
     values[fixture.random_index(values.len())]
-}
-
-fn read_files(fixture: &Fixture, member: usize) -> Files {
-    let disk = fixture.disk(member);
-    let paths = disk.files_below(Path::new("/data")).into_iter();
-    paths
-        .filter_map(|path| Some((path.clone(), disk.inspect(path.as_ref(), <[u8]>::to_vec)?)))
-        .collect()
 }
 
 fn stop(fixture: &mut Fixture, member: usize) {
@@ -155,7 +144,7 @@ impl Ledger {
         if choose(fixture, &[true, false]) {
             fixture.stop_node(VICTIM);
         }
-        let files = read_files(fixture, VICTIM);
+        let files = read_files(&fixture.disk(VICTIM), "/data");
         recover(fixture);
         println!("records {:?} from {}", self.numbers, self.start);
         files
@@ -176,12 +165,15 @@ fn make_mistake(fixture: &mut Fixture, backup: Files, deleted_topic: Files) {
             OtherPartition,
         ],
     );
-    let (current, directory) = (read_files(fixture, VICTIM), format!("/data/{TOPIC}-0/"));
+    let (current, directory) = (
+        read_files(&fixture.disk(VICTIM), "/data"),
+        format!("/data/{TOPIC}-0/"),
+    );
     let mut files = match source {
         Nothing => Files::new(),
         EmptyFiles => current.keys().map(|it| (it.clone(), Vec::new())).collect(),
         Backup => backup,
-        OtherNode => read_files(fixture, 2),
+        OtherNode => read_files(&fixture.disk(2), "/data"),
         DeletedTopic => deleted_topic,
         OtherPartition => current
             .iter()

@@ -5,8 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::io;
 use std::path::{Path, PathBuf};
-use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
+use std::time::{Duration, UNIX_EPOCH};
 
 use codec::External;
 use environment::{Disk, DiskUsage, Entry, File, FileId, OpenMode};
@@ -14,6 +15,8 @@ use environment::{Disk, DiskUsage, Entry, File, FileId, OpenMode};
 use super::{Rng, flush_gate, log_path};
 
 const PAGE_BYTES: usize = 512;
+/// Status changes are dated long after the start of a test's clock.
+const FIRST_WRITE_SECONDS: u64 = 1 << 32;
 
 #[derive(Default)]
 struct FileContent {
@@ -23,11 +26,11 @@ struct FileContent {
     /// End position of the preallocated space.
     reserved: u64,
     /// The number of the last write.
-    changed_at: i64,
+    changed_at: u64,
 }
 
-fn next_write_number() -> i64 {
-    static WRITES: AtomicI64 = AtomicI64::new(1);
+fn next_write_number() -> u64 {
+    static WRITES: AtomicU64 = AtomicU64::new(1);
     WRITES.fetch_add(1, Ordering::Relaxed)
 }
 
@@ -372,7 +375,10 @@ impl Disk for MemoryDisk {
         };
         // A test that changes the inode number means another file.
         let file = self.state.lock().unwrap().files.get(path).cloned();
-        let changed_at = file.map(|it| (it.lock().unwrap().changed_at, inode.cast_signed()));
+        let changed_at = file.map(|it| {
+            let seconds = FIRST_WRITE_SECONDS + it.lock().unwrap().changed_at;
+            UNIX_EPOCH + Duration::from_secs(seconds) + Duration::from_nanos(inode)
+        });
         Ok(FileId {
             inode,
             created_at: self.created_at,
