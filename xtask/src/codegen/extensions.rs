@@ -180,6 +180,13 @@ const TRANSACTION_HISTORY: &str = "  Markers []StoredMarker 1+ tag=18519@1+
   RecoveredProducerId int64 1+ tag=18522@1+ default=-1
   RecoveredEpochs []int16 1+ tag=18523@1+
 ";
+  LateMarkers []StoredLateMarker 1+ tag=18524@1+
+    Topic string 1+
+    PartitionIndex int32 1+
+    ProducerId int64 1+
+    ProducerEpoch int16 1+
+    Committed bool 1+
+    TransactionVersion int16 1+
 
 const MARKER_POSITION: &str = "        TopicId uuid 1+ tag=18519@1+
         LeaderEpoch int32 1+ tag=18520@1+

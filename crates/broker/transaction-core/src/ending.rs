@@ -23,6 +23,8 @@ pub struct Marker {
     /// The marker's earliest timestamp, or `NONE`. Without an epoch bump, only that shows a
     /// coordinator that it has lost the decision.
     pub decided_at: Timestamp,
+    /// Whether this is one of the [`crate::LateMarkers`] of a transaction that is complete.
+    pub is_late: bool,
     pub partitions: Vec<TopicPartition>,
 }
 
@@ -39,6 +41,7 @@ pub enum MarkerOutcome {
 pub struct MarkerResult {
     pub id: TransactionalId,
     pub producer: Producer,
+    pub is_late: bool,
     pub outcomes: Vec<(TopicPartition, MarkerOutcome)>,
     /// The written markers that their leaders have described.
     pub written: Vec<WrittenMarker>,
@@ -91,6 +94,7 @@ impl PendingCompletions {
                 true => Timestamp::NONE,
                 false => transaction.updated_at,
             },
+            is_late: false,
             partitions: transaction.partitions.iter().cloned().collect(),
         };
         if marker.partitions.is_empty() {

@@ -15,6 +15,7 @@
 mod ending;
 mod ids;
 mod invariants;
+mod late_markers;
 mod outcomes;
 mod parked;
 mod requests;
@@ -29,6 +30,7 @@ mod tests;
 
 pub use ending::{CompletionBacklog, Marker, MarkerOutcome, MarkerResult};
 pub use ids::{Producer, ProducerIds, TransactionVersion, TransactionalId};
+pub use late_markers::{Decision, LateMarkers};
 pub use outcomes::{LogPosition, WrittenMarker};
 pub use requests::{AddPartitions, EndTransaction, InitProducer, VerifyPartitions};
 pub use responses::{TransactionError, TransactionSuccess};

@@ -7,8 +7,8 @@ use std::sync::Arc;
 use types::{EpochSet, LeaderEpoch, ProducerEpoch, ProducerId, Timestamp, TopicPartition};
 
 use crate::{
-    InitProducer, Producer, RecoveredCommits, State, TransactionError, TransactionVersion,
-    TransactionalId, WrittenMarker,
+    Decision, InitProducer, LateMarkers, Producer, RecoveredCommits, State, TransactionError,
+    TransactionVersion, TransactionalId, WrittenMarker,
 };
 
 /// The metadata of one transactional ID.
@@ -29,6 +29,7 @@ pub struct Transaction {
     /// store none, which reads as 0. In a later branch, `NONE` therefore stands for the first one.
     pub reconciled_epoch: LeaderEpoch,
     pub recovered_commits: Option<Arc<RecoveredCommits>>,
+    pub late_markers: LateMarkers,
     pub timeout_ms: i32,
     pub state: State,
     pub partitions: BTreeSet<TopicPartition>,
@@ -68,6 +69,7 @@ impl Transaction {
             branch_epoch,
             reconciled_epoch: branch_epoch,
             recovered_commits: None,
+            late_markers: LateMarkers::new(),
             timeout_ms: 0,
             state: State::Empty,
             partitions: BTreeSet::new(),
@@ -157,6 +159,8 @@ impl Transaction {
     ) -> Self {
         let mut next = self.transition_to(State::Ongoing, now);
         next.partitions.extend(added.iter().cloned());
+        // These get the transaction's own markers.
+        (next.late_markers).retain(|it, decision| decision.is_some() || !added.contains(it));
         next.client_version = client_version;
         if self.state != State::Ongoing {
             next.started_at = now;
@@ -218,8 +222,17 @@ impl Transaction {
         if may_be_outdated && state == State::CompleteAbort && !self.client_version.bumps_epoch() {
             producer.epoch = bump_epoch(producer.epoch);
         }
+        let mut late_markers = self.late_markers.clone();
+        for decision in late_markers.values_mut() {
+            decision.get_or_insert(Decision {
+                producer: self.producer,
+                is_commit: state == State::CompleteCommit,
+                version: self.client_version,
+            });
+        }
         Self {
             producer,
+            late_markers,
             next_producer_id: ProducerId::NONE,
             // The reconciliation looks for markers that are later than the stored decision.
             updated_at: if may_be_outdated {
@@ -244,12 +257,34 @@ impl Transaction {
         }
     }
 
-    /// Returns the producer IDs for which [`Self::outcome`] can have a result.
+    /// Returns the producer IDs for which [`Self::outcome_in`] can have a result.
     pub fn producer_ids(&self) -> impl Iterator<Item = ProducerId> {
+        let late = self.late_markers.values().flatten();
         self.recovered_commits
             .iter()
             .map(|it| it.producer_id)
             .chain([self.producer.id])
+            .chain(late.map(|it| it.producer.id))
+    }
+
+    /// Like [`Self::outcome`], but the late marker of a partition takes precedence.
+    #[must_use]
+    pub fn outcome_in(&self, partition: Option<&TopicPartition>, open: Producer) -> Option<bool> {
+        match partition.and_then(|it| self.late_markers.get(it)) {
+            Some(Some(it)) if it.producer.id == open.id && it.producer.epoch >= open.epoch => {
+                Some(it.is_commit)
+            }
+            Some(None) if open == self.producer => None,
+            _ => self.outcome(open),
+        }
+    }
+
+    /// Returns the partitions of the transaction, including those that it may have forgotten.
+    #[must_use]
+    pub fn possible_partitions(&self) -> BTreeSet<TopicPartition> {
+        let undecided = self.late_markers.iter().filter(|(_, it)| it.is_none());
+        let undecided = undecided.map(|(partition, _)| partition);
+        self.partitions.iter().chain(undecided).cloned().collect()
     }
 
     /// Returns whether the transaction of an earlier epoch is known to be committed, or `None` if

@@ -1,5 +1,6 @@
 //! Request handling and timeouts for the transactional IDs of one coordinator partition.
 
+mod completion;
 mod end_txn;
 pub(crate) mod reconciliation;
 
@@ -12,11 +13,12 @@ use types::{Instant, LeaderEpoch, PartitionIndex, ProducerId, Timestamp, TopicId
 use self::reconciliation::Reconciliation;
 use crate::ending::{CompletionBacklog, PendingCompletions};
 use crate::invariants::{assert_transition, is_reconciliation};
+use crate::late_markers::LateDeliveries;
 use crate::outcomes::Outcomes;
 use crate::parked::{ParkedRequest, ParkedRequests};
 use crate::{
-    AddPartitions, InitProducer, LogPosition, Marker, MarkerResult, Producer, ProducerIds, State,
-    Transaction, TransactionError, TransactionRecord, TransactionSettings, TransactionSuccess,
+    AddPartitions, InitProducer, LogPosition, Marker, Producer, ProducerIds, State, Transaction,
+    TransactionError, TransactionRecord, TransactionSettings, TransactionSuccess,
     TransactionVersion, TransactionalId, VerifyPartitions,
 };
 
@@ -36,6 +38,7 @@ pub struct Transactions {
     /// Transactional IDs in the `Ongoing` state.
     ongoing: BTreeSet<TransactionalId>,
     completions: PendingCompletions,
+    late: LateDeliveries,
     parked: ParkedRequests,
     reconciliation: Reconciliation,
     producer_ids: Box<dyn ProducerIds>,
@@ -54,6 +57,7 @@ impl Transactions {
             by_id: BTreeMap::new(),
             ongoing: BTreeSet::new(),
             completions: PendingCompletions::default(),
+            late: LateDeliveries::default(),
             parked: ParkedRequests::default(),
             reconciliation: Reconciliation::default(),
             producer_ids: ids,
@@ -80,11 +84,13 @@ impl Transactions {
 
     #[must_use]
     pub fn has_markers(&self) -> bool {
-        self.completions.has_due()
+        self.completions.has_due() || self.late.has_due()
     }
 
     pub fn take_markers(&mut self) -> Vec<Marker> {
-        self.completions.take_due()
+        let mut markers = self.completions.take_due();
+        markers.extend(self.late.take_due());
+        markers
     }
 
     /// Iterates over all transactional IDs in sorted order.
@@ -216,6 +222,10 @@ impl Transactions {
         let transaction = transaction.ok_or(TransactionError::InvalidProducerIdMapping)?;
         self.check_reconciled(transaction)?;
         check_producer(transaction, request.producer)?;
+        let is_awaited = |it| self.late.is_awaited((&request.id, transaction), it);
+        if request.partitions.iter().any(is_awaited) {
+            return Err(TransactionError::ConcurrentTransactions);
+        }
         let mut partitions = request.partitions.iter();
         let has_all = partitions.all(|partition| transaction.partitions.contains(partition));
         if transaction.state == State::Ongoing && has_all {
@@ -273,61 +283,6 @@ fn check_producer(transaction: &Transaction, requested: Producer) -> Result<(), 
 }
 
 impl Transactions {
-    /// Applies marker results and completes the transactions whose markers are all written.
-    pub fn on_marker_results(&mut self, results: &[MarkerResult], step: &mut Step<'_, Self>) {
-        let now = step.now.instant;
-        let mut complete = Vec::new();
-        for result in results {
-            if let Some(prepared) = self.by_id.get(&result.id)
-                && self.completions.awaits(result)
-            {
-                // A partition can lose its marker while another one still awaits its own.
-                result
-                    .written
-                    .iter()
-                    .for_each(|it| self.outcomes.add(prepared, it));
-                complete.extend(
-                    self.completions
-                        .apply_result(now, result)
-                        .then(|| result.id.clone()),
-                );
-            }
-        }
-        self.complete_transactions(complete.iter(), step);
-    }
-
-    fn complete_transactions<'a>(
-        &self,
-        ids: impl Iterator<Item = &'a TransactionalId>,
-        step: &mut Step<'_, Self>,
-    ) {
-        let now = step.now.wall;
-        let ending = ids.filter_map(|id| {
-            let transaction = self.by_id.get(id).filter(|it| it.state.is_ending())?;
-            let completed = transaction.completed(self.needs_reconciliation(transaction), now);
-            Some(self.build_record(id, Some(completed)))
-        });
-        step.append(ending.collect());
-    }
-
-    /// Queues the markers of transactions whose outcome is committed.
-    fn queue_markers<'a>(
-        &mut self,
-        ids: impl Iterator<Item = &'a TransactionalId>,
-        step: &mut Step<'_, Self>,
-    ) {
-        let mut without_partitions = Vec::new();
-        for id in ids {
-            let transaction = self.by_id.get(id).filter(|it| it.state.is_ending());
-            if let Some(transaction) = transaction
-                && !self.completions.begin(id, transaction)
-            {
-                without_partitions.push(id);
-            }
-        }
-        self.complete_transactions(without_partitions.into_iter(), step);
-    }
-
     /// Resumes the first parked request. AddPartitionsToTxn requests for the same transaction,
     /// which come from different partition leaders, are merged into one record; separate records
     /// built in the same step would overwrite each other. All other requests must retry.
@@ -395,14 +350,13 @@ impl Transactions {
     fn expire_unused_ids(&mut self, step: &mut Step<'_, Self>) {
         let expiration = i64::try_from(self.settings.expiration.as_millis()).unwrap_or(i64::MAX);
         let unused_since = step.now.wall.0.saturating_sub(expiration);
-        let is_expired = |transaction: &Transaction| {
+        let expired = self.by_id.iter().filter(|(id, transaction)| {
             let is_open = transaction.state == State::Ongoing || transaction.state.is_ending();
-            !is_open && transaction.updated_at.0 <= unused_since
-        };
-        let expired = self
-            .by_id
-            .iter()
-            .filter(|(_, transaction)| is_expired(transaction));
+            let mut late = transaction.late_markers.keys();
+            !is_open
+                && transaction.updated_at.0 <= unused_since
+                && !late.any(|it| self.late.is_awaited((id, transaction), it))
+        });
         let expired: Vec<_> = expired.map(|(id, _)| self.build_record(id, None)).collect();
         for record in &expired {
             reject_parked(self.parked.take(&record.id).into_iter(), step);
@@ -428,6 +382,12 @@ impl Transactions {
         {
             // Zero is not stored, and would be inferred from the batch.
             value.reconciled_epoch = LeaderEpoch::NONE;
+        }
+        if let Some((value, stored)) = value.as_mut().zip(self.by_id.get(id)) {
+            value.late_markers.retain(|partition, _| {
+                !matches!(stored.late_markers.get(partition), Some(Some(_)))
+                    || self.late.is_awaited((id, stored), partition)
+            });
         }
         TransactionRecord {
             id: id.clone(),
@@ -455,6 +415,7 @@ impl Shard for Transactions {
                 self.outcomes.remove(removed.producer.id);
             }
             self.ongoing.remove(&record.id);
+            self.late.remove(&record.id);
             return;
         };
         if value.state == State::Ongoing {
@@ -490,6 +451,11 @@ impl Shard for Transactions {
         self.next_expiration_check = now + self.settings.expiration_check_interval;
         let all: Vec<_> = self.by_id.keys().cloned().collect();
         self.queue_markers(all.iter(), step);
+        for (id, transaction) in &self.by_id {
+            if !self.needs_reconciliation(transaction) {
+                self.late.update(id, transaction, now);
+            }
+        }
     }
 
     fn next_deadline(&self) -> Instant {
@@ -500,6 +466,7 @@ impl Shard for Transactions {
                 self.next_expiration_check,
             ))
             .min(self.completions.next_deadline())
+            .min(self.late.next_deadline())
             .min(self.parked.next_deadline())
             .min(self.reconciliation.next_deadline())
     }
@@ -507,6 +474,7 @@ impl Shard for Transactions {
     fn tick(&mut self, step: &mut Step<'_, Self>) {
         let now = step.now.instant;
         self.reconciliation.tick(now);
+        self.late.tick(now);
         let unrecorded = self.completions.poll_retries(now);
         self.complete_transactions(unrecorded.iter(), step);
         for ticket in self.parked.expire(now) {
@@ -528,6 +496,11 @@ impl Shard for Transactions {
         let ending = ending.filter(|record| state(record).is_some_and(State::is_ending));
         self.queue_markers(ending.map(|record| &record.id), step);
         for record in records {
+            if let Some(value) = &record.value
+                && !self.needs_reconciliation(value)
+            {
+                self.late.update(&record.id, value, step.now.instant);
+            }
             if state(record).is_some_and(State::has_ended) {
                 self.resume_parked(&record.id, step);
             }

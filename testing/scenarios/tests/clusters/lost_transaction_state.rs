@@ -1,5 +1,6 @@
 //! Transactions stay atomic if their coordinator loses records.
 
+use environment::Disk as _;
 use environment_sim::Crash;
 use protocol::ErrorCode;
 
@@ -146,23 +147,35 @@ fn lost_commit_reaches_partition_that_was_offline() {
 
 #[test]
 fn commit_reaches_forgotten_partition_that_outlasts_the_lookup_offline() {
-    let (ref mut fixture, mut producer) = start(false);
-    for topic in TOPICS {
-        producer.send(fixture, topic);
+    for (bumps_epoch, returns_while_open) in [(false, false), (true, false), (false, true)] {
+        let (ref mut fixture, mut producer) = start(bumps_epoch);
+        for topic in TOPICS {
+            producer.send(fixture, topic);
+        }
+        assert_eq!(producer.end(fixture, TxnResult::Commit), 0);
+        producer.send(fixture, TOPICS[0]);
+        let copy = fixture.disk(COORDINATOR).copy();
+        producer.send(fixture, TOPICS[1]);
+        let offline = fixture.disk(TOPICS[1].1);
+        offline.sync_volume("/data".as_ref()).unwrap();
+        for member in [TOPICS[1].1, COORDINATOR] {
+            fixture.cluster.crash(member, Crash::Machine);
+        }
+        fixture.disk(COORDINATOR).restore(&copy);
+        fixture.start_node(COORDINATOR);
+        fixture.run_for_secs(45);
+        if returns_while_open {
+            recover(fixture);
+            fixture.run_for_secs(150);
+        }
+        assert_eq!(producer.end(fixture, TxnResult::Commit), 0);
+        // The next transaction does not wait for that partition.
+        producer.send(fixture, TOPICS[0]);
+        assert_eq!(producer.end(fixture, TxnResult::Commit), 0);
+        recover(fixture);
+        fixture.run_for_secs(200);
+        assert_ended(fixture, &[]);
     }
-    assert_eq!(producer.end(fixture, TxnResult::Commit), 0);
-    producer.send(fixture, TOPICS[0]);
-    let copy = fixture.disk(COORDINATOR).copy();
-    producer.send(fixture, TOPICS[1]);
-    fixture.stop_node(TOPICS[1].1);
-    fixture.cluster.crash(COORDINATOR, Crash::Machine);
-    fixture.disk(COORDINATOR).restore(&copy);
-    fixture.start_node(COORDINATOR);
-    fixture.run_for_secs(45);
-    assert_eq!(producer.end(fixture, TxnResult::Commit), 0);
-    recover(fixture);
-    fixture.run_for_secs(200);
-    assert_ended(fixture, &[]);
 }
 
 #[test]

@@ -206,3 +206,8 @@ impl<'a> Topics<'a> {
 pub(crate) fn topic_without_acl_check<'a>(image: &'a Image, name: &str) -> Option<&'a Arc<Topic>> {
     image.topic(name)
 }
+
+/// Like [`topic_without_acl_check`], by topic ID.
+pub(crate) fn topic_by_id_without_acl_check(image: &Image, id: TopicId) -> Option<&Arc<Topic>> {
+    image.topics().by_id(id)
+}

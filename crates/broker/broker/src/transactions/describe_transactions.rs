@@ -76,8 +76,12 @@ fn describe(
     transaction: &Transaction,
 ) -> TransactionState {
     let mut topics: Vec<TopicData> = Vec::new();
-    let partitions = transaction.partitions.iter();
-    let visible = partitions.filter(|partition| {
+    // A leader must not take a forgotten partition's transaction for a hanging one.
+    let partitions = match filter {
+        Some(_) => transaction.partitions.clone(),
+        None => transaction.possible_partitions(),
+    };
+    let visible = partitions.iter().filter(|partition| {
         let topic = Resource::topic(partition.topic.as_str());
         filter.is_none_or(|access| access.is_allowed(Operation::Describe, topic))
     });

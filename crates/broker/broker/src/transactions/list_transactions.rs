@@ -60,7 +60,7 @@ pub(crate) fn list_transactions(
     ];
     let result = txn_coordinator.read_all_with_leadership(|leadership, transactions| {
         coverage.extend(is_unfiltered.then(|| unfiltered::coverage(leadership)));
-        outcomes::find_all(transactions, &body.in_doubt, &mut outcomes);
+        outcomes::find_all(&image, transactions, &body.in_doubt, &mut outcomes);
         let matching = transactions.iter();
         let matching = matching.filter(|(id, it)| matches(id, it) && may_describe(id));
         transaction_states.extend(matching.map(|(id, transaction)| TransactionState {

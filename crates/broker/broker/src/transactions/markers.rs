@@ -249,6 +249,7 @@ fn marker_result(marker: &Marker, outcomes: Vec<(TopicPartition, MarkerOutcome)>
     MarkerResult {
         id: marker.id.clone(),
         producer: marker.producer,
+        is_late: marker.is_late,
         outcomes,
         written: Vec::new(),
     }

@@ -154,7 +154,7 @@ impl ProducerLookups {
                 ?error,
                 "__transaction_state may have lost records, and no leader has reported the open \
                  transactions of {partition}: if it is offline, the producers that use its topic \
-                 are fenced, or wait until it is back or deleted"
+                 are fenced unless they have an open transaction"
             );
         }
         self.start_next(cx);

@@ -9,14 +9,14 @@ use metadata::internal_topics::TRANSACTION_STATE;
 use metadata::{Delta, Image, PartitionRegistration};
 use protocol::Message;
 use protocol::records::transaction::transaction_log::{
-    PartitionsSchema, StoredMarker, TransactionLogKey, TransactionLogValue,
+    PartitionsSchema, StoredLateMarker, StoredMarker, TransactionLogKey, TransactionLogValue,
 };
 use protocol::records::{CoordinatorKey, encode_key, encode_value, read_value};
 use records::Compression;
 use replicas::runtime::shared::Shared;
 use settings::BrokerConfig;
 use transaction_core::{
-    LogPosition, LossEpochs, Producer, ProducerIds, RecoveredCommits, State, Transaction,
+    Decision, LogPosition, LossEpochs, Producer, ProducerIds, RecoveredCommits, State, Transaction,
     TransactionRecord, TransactionSettings, TransactionVersion, Transactions, WrittenMarker,
 };
 use types::{
@@ -134,6 +134,7 @@ fn encode_log_value(
         reconciled_epoch: transaction.reconciled_epoch.0,
         recovered_producer_id: recovered.map_or(ProducerId::NONE, |it| it.producer_id).0,
         recovered_epochs: recovered.map_or_else(Vec::new, |it| it.epochs.bounds().to_vec()),
+        late_markers: Vec::from_iter(transaction.late_markers.iter().map(encode_late_marker)),
         ..base
     };
     let value = to_log_value(transaction, has_tags);
@@ -159,6 +160,7 @@ fn decode_log_value(bytes: Bytes) -> Result<TransactionLogValue, DecodeError> {
         value.reconciled_epoch = second.reconciled_epoch;
         value.recovered_producer_id = second.recovered_producer_id;
         value.recovered_epochs = second.recovered_epochs;
+        value.late_markers = second.late_markers;
         value.previous_producer_id = second.previous_producer_id;
     }
     Ok(value)
@@ -223,6 +225,39 @@ fn decode_marker(marker: &StoredMarker) -> WrittenMarker {
     }
 }
 
+fn encode_late_marker(
+    (partition, decision): (&TopicPartition, &Option<Decision>),
+) -> StoredLateMarker {
+    let producer = decision.map_or(Producer::NONE, |it| it.producer);
+    StoredLateMarker {
+        topic: Text::from(partition.topic.as_str()),
+        partition_index: partition.partition.0,
+        producer_id: producer.id.0,
+        producer_epoch: producer.epoch.0,
+        committed: decision.is_some_and(|it| it.is_commit),
+        transaction_version: decision.map_or(0, |it| it.version.0),
+    }
+}
+
+fn decode_late_marker(marker: &StoredLateMarker) -> (TopicPartition, Option<Decision>) {
+    let partition = TopicPartition {
+        topic: TopicName::trusted(&marker.topic),
+        partition: PartitionIndex(marker.partition_index),
+    };
+    let decision = Decision {
+        producer: Producer {
+            id: ProducerId(marker.producer_id),
+            epoch: ProducerEpoch(marker.producer_epoch),
+        },
+        is_commit: marker.committed,
+        version: TransactionVersion(marker.transaction_version),
+    };
+    (
+        partition,
+        Some(decision).filter(|it| it.producer != Producer::NONE),
+    )
+}
+
 /// Converts a stored value. Returns `None` if its state code is unknown.
 fn decode_transaction(value: TransactionLogValue) -> Option<Transaction> {
     let topics = value.transaction_partitions.into_iter().flatten();
@@ -248,6 +283,7 @@ fn decode_transaction(value: TransactionLogValue) -> Option<Transaction> {
             ProducerId(value.recovered_producer_id),
             EpochSet::from_bounds(&value.recovered_epochs),
         ),
+        late_markers: value.late_markers.iter().map(decode_late_marker).collect(),
         timeout_ms: value.transaction_timeout_ms,
         state: State::from_code(value.transaction_status)?,
         partitions: partitions.collect(),
@@ -266,6 +302,14 @@ mod tests {
             topic: TopicName::trusted(topic),
             partition: PartitionIndex(index),
         };
+        let decision = Decision {
+            producer: Producer {
+                id: ProducerId(7),
+                epoch: ProducerEpoch(2),
+            },
+            is_commit: true,
+            version: TransactionVersion::EPOCH_BUMP,
+        };
         Transaction {
             producer: Producer {
                 id: ProducerId(7),
@@ -277,6 +321,11 @@ mod tests {
                 ProducerId(6),
                 EpochSet::from_bounds(&[1, 4]),
             ),
+            late_markers: [
+                (partition("c", 0), None),
+                (partition("c", 1), Some(decision)),
+            ]
+            .into(),
             last_epoch: ProducerEpoch::NONE,
             previous_producer_id: ProducerId(7),
             next_producer_id: ProducerId::NONE,

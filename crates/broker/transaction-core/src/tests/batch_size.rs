@@ -55,6 +55,7 @@ fn transactions_whose_markers_are_acknowledged_together_all_complete() {
     simulation.advance(Duration::from_secs(10));
     simulation.log.batch_records_max = limit;
     let written = |marker: &Marker| MarkerResult {
+        is_late: false,
         id: marker.id.clone(),
         producer: marker.producer,
         outcomes: vec![(partition("t", 0), MarkerOutcome::Written)],

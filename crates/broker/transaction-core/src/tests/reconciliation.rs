@@ -6,6 +6,7 @@ use types::{EpochSet, LeaderEpoch, ProducerEpoch, Timestamp, TopicId};
 
 use super::simulation::{Simulation, partition, producer};
 use crate::Coverage::{self, Complete, Denied, Pending};
+use crate::MarkerOutcome;
 use crate::TransactionError::{ConcurrentTransactions, ProducerFenced};
 use crate::{Producer, ProducerReport, ProducerReports, State, TransactionVersion};
 
@@ -303,10 +304,23 @@ fn offline_partition_shares_the_outcome_of_an_open_transaction() {
             assert_eq!(simulation.add_partition(running, 0), Err(ProducerFenced));
         } else {
             assert!(simulation.end_transaction(running, true).is_ok());
-            assert_eq!(
-                simulation.markers[0].partitions,
-                [partition("t", 0), partition("t", 9)]
-            );
+            let own = simulation.markers.remove(0);
+            assert_eq!(own.partitions, [partition("t", 0)]);
+            simulation.report_marker(&own, MarkerOutcome::Written);
+            // The producer continues, and a new coordinator still knows the first outcome.
+            assert!(simulation.add_partition(running, 1).is_ok());
+            simulation.fail_over();
+            for outcome in [MarkerOutcome::Retry, MarkerOutcome::Written] {
+                let added = simulation.add_partition(running, 9);
+                assert_eq!(added, Err(ConcurrentTransactions));
+                simulation.markers.clear();
+                simulation.advance(Duration::from_secs(1));
+                let late = simulation.markers.remove(0);
+                assert!(late.is_commit && late.partitions == [partition("t", 9)]);
+                simulation.report_marker(&late, outcome);
+            }
+            assert!(simulation.add_partition(running, 9).is_ok());
+            assert!(simulation.transaction().late_markers.is_empty());
         }
     }
 }
@@ -324,4 +338,53 @@ fn lost_decision_is_noticed_although_the_clocks_are_behind() {
     elect_uncleanly(&mut simulation, 2);
     look_up(&mut simulation, &[ended, open(1, 0)], Complete);
     assert_eq!(simulation.add_partition(running, 0), Err(ProducerFenced));
+}
+
+/// Reconciles an open transaction while `t-9` is offline, and then commits it.
+fn commit_without_offline_partition(version: TransactionVersion) -> (Simulation, Producer) {
+    let (mut simulation, running) = begin(version);
+    elect_uncleanly(&mut simulation, 2);
+    look_up(&mut simulation, &[], offline());
+    simulation.advance(Duration::from_secs(30));
+    look_up(&mut simulation, &[], offline());
+    let possible = simulation.transaction().possible_partitions();
+    assert!(possible.contains(&partition("t", 9)));
+    assert!(simulation.end_transaction(running, true).is_ok());
+    let own = simulation.markers.remove(0);
+    simulation.report_marker(&own, MarkerOutcome::Written);
+    (simulation, running)
+}
+
+#[test]
+fn late_marker_decides_a_transaction_in_doubt() {
+    let (mut simulation, first) = commit_without_offline_partition(TransactionVersion::EPOCH_BUMP);
+    let second = simulation.transaction().producer;
+    assert!(simulation.add_partition(second, 0).is_ok());
+    let late = partition("t", 9);
+    let outcome = simulation.transaction().outcome_in(Some(&late), first);
+    assert_eq!(outcome, Some(true));
+}
+
+#[test]
+fn late_marker_is_repeated_after_a_loss_only_if_it_was_not_written() {
+    for is_written in [false, true] {
+        let (mut simulation, _) = commit_without_offline_partition(TransactionVersion::INITIAL);
+        let last_marker_at = match is_written {
+            true => Timestamp(simulation.now.wall.0 + 1),
+            false => Timestamp::NONE,
+        };
+        simulation.loss_epochs.branch.0 += 1;
+        simulation.fail_over();
+        simulation.markers.clear();
+        simulation.advance(Duration::from_secs(1));
+        assert!(simulation.markers.is_empty());
+        let report = ProducerReport {
+            last_marker_at,
+            ..open(9, 0)
+        };
+        look_up(&mut simulation, &[report], Complete);
+        simulation.advance(Duration::from_secs(1));
+        let outcomes = Vec::from_iter(simulation.markers.iter().map(|it| it.is_commit));
+        assert_eq!(outcomes, [!is_written]);
+    }
 }

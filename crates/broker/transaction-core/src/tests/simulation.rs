@@ -173,6 +173,7 @@ impl Simulation {
             written: Vec::new(),
             id: marker.id.clone(),
             producer: marker.producer,
+            is_late: marker.is_late,
             outcomes: outcomes.collect(),
         };
         self.run(|shard, step| shard.on_marker_results(&[result], step));

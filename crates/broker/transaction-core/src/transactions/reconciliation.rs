@@ -239,7 +239,9 @@ impl Transactions {
         coverage: &Coverage,
         now: Timestamp,
     ) -> Result<Transaction, TransactionError> {
-        let stored = &with_recovered_commits(stored, reports);
+        let mut stored = with_recovered_commits(stored, reports);
+        let reports = &check_late_markers(&mut stored, reports);
+        let stored = &stored;
         if let Some(epoch) = find_lost_commit(stored, reports) {
             // Another lookup follows these markers.
             let mut open = with_open_partitions(stored, epoch..=epoch, reports, now);
@@ -289,16 +291,18 @@ impl Transactions {
                 true => next.started_at = now,
                 false => next = next.fenced(TransactionVersion::INITIAL, None, now),
             }
-        } else if !pending.is_empty() {
+        } else {
             // They may be a part of the transaction. If not, their markers are harmless.
-            next = next.with_partitions(&pending, next.client_version, now);
+            for partition in pending.iter().filter(|it| !stored.partitions.contains(it)) {
+                next.late_markers.entry(partition.clone()).or_default();
+            }
         }
         next.reconciled_epoch = branch;
         Ok(next)
     }
 
-    /// Returns the pending partitions of the topics that the producer is known to use. It must not
-    /// depend on any others, which may never return.
+    /// Returns the pending partitions of the topics that the producer is known to use. Any others
+    /// would fence more producers, and enlarge all records until they return.
     fn pending_partitions_of(
         &self,
         stored: &Transaction,
@@ -327,6 +331,26 @@ impl ProducerReport {
             && epoch.0.checked_add(1) == Some(self.epoch.0)
             && self.committed_epochs.contains(epoch)
     }
+}
+
+/// Removes the late markers that were written before the loss, because they could end a later
+/// transaction. Returns the reports of all partitions that await none.
+fn check_late_markers(stored: &mut Transaction, reports: &[ProducerReport]) -> Vec<ProducerReport> {
+    let mut remaining = Vec::new();
+    for report in reports {
+        if let Some(Some(decision)) = stored.late_markers.get(&report.partition) {
+            let is_written = match decision.version.bumps_epoch() {
+                true => report.epoch >= decision.producer.epoch,
+                false => report.last_marker_at > stored.updated_at,
+            };
+            if !is_written {
+                continue;
+            }
+            stored.late_markers.remove(&report.partition);
+        }
+        remaining.push(report.clone());
+    }
+    remaining
 }
 
 /// Returns the first epoch that a partition has committed, but that is still open in another one or

@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use metadata::Image;
 use protocol::messages::list_transactions::{InDoubtQuery, ListTransactionsResponse};
 use replicas::locked;
 use replicas::partitions::{HostedPartition, InDoubtTransaction, OpenTransaction};
@@ -13,9 +14,12 @@ use replicas::runtime::context::Context;
 use replicas::runtime::deadlines::{Task, TimerEvent};
 use replicas::runtime::sync::Mutex;
 use transaction_core::{LogPosition, Producer, Transactions};
-use types::{BrokerId, LeaderEpoch, Offset, PartitionIndex, ProducerEpoch, ProducerId};
+use types::{
+    BrokerId, LeaderEpoch, Offset, PartitionIndex, ProducerEpoch, ProducerId, TopicPartition,
+};
 
 use super::{CoordinatorLeaders, HangingTransactions, coordinator_leaders, unfiltered};
+use crate::api::access::topic_by_id_without_acl_check;
 use crate::coordinator::Leadership;
 
 const RETRY_INTERVAL: Duration = Duration::from_secs(1);
@@ -26,7 +30,12 @@ const ABORTED: i8 = 0;
 pub(super) const COMMITTED: i8 = 1;
 
 /// Sets the outcomes of those `queries` that one coordinator partition knows.
-pub(crate) fn find_all(transactions: &Transactions, queries: &[InDoubtQuery], outcomes: &mut [i8]) {
+pub(crate) fn find_all(
+    image: &Image,
+    transactions: &Transactions,
+    queries: &[InDoubtQuery],
+    outcomes: &mut [i8],
+) {
     let by_producer = LazyCell::new(|| {
         let wanted = BTreeSet::from_iter(queries.iter().map(|it| ProducerId(it.producer_id)));
         let all = transactions
@@ -48,9 +57,13 @@ pub(crate) fn find_all(transactions: &Transactions, queries: &[InDoubtQuery], ou
             (query.topic_id, PartitionIndex(query.partition_index)),
             start,
         );
-        if let Some(is_commit) =
-            by_marker.or_else(|| by_producer.get(&producer.id)?.outcome(producer))
-        {
+        let topic = topic_by_id_without_acl_check(image, query.topic_id);
+        let partition = topic.map(|it| TopicPartition {
+            topic: it.name.clone(),
+            partition: PartitionIndex(query.partition_index),
+        });
+        let by_state = || (by_producer.get(&producer.id)?).outcome_in(partition.as_ref(), producer);
+        if let Some(is_commit) = by_marker.or_else(by_state) {
             *outcome = if is_commit { COMMITTED } else { ABORTED };
         }
     }

@@ -1,7 +1,7 @@
 //! Record type 0 of __transaction_state.
 
 pub use key::TransactionLogKey;
-pub use value::{PartitionsSchema, StoredMarker, TransactionLogValue};
+pub use value::{PartitionsSchema, StoredLateMarker, StoredMarker, TransactionLogValue};
 
 pub mod key {
     use codec::prelude::*;
@@ -69,6 +69,8 @@ pub mod value {
         pub recovered_producer_id: i64,
         /// `RecoveredEpochs`, array of int16, versions 1+, tag 18523.
         pub recovered_epochs: Vec<i16>,
+        /// `LateMarkers`, array of StoredLateMarker, versions 1+, tag 18524.
+        pub late_markers: Vec<StoredLateMarker>,
         /// `ClientTransactionVersion`, int16, versions 1+, tag 2, default 0.
         pub client_transaction_version: i16,
     }
@@ -91,6 +93,7 @@ pub mod value {
                 reconciled_epoch: 0,
                 recovered_producer_id: -1,
                 recovered_epochs: Default::default(),
+                late_markers: Default::default(),
                 client_transaction_version: 0,
             }
         }
@@ -150,6 +153,14 @@ pub mod value {
                             value.recovered_epochs =
                                 reader.values("TransactionLogValue.RecoveredEpochs", true)?
                         }
+                        18524 => {
+                            value.late_markers = reader.structs(
+                                "TransactionLogValue.LateMarkers",
+                                true,
+                                19,
+                                version,
+                            )?
+                        }
                         2 => {
                             value.client_transaction_version =
                                 reader.i16("TransactionLogValue.ClientTransactionVersion")?
@@ -198,6 +209,9 @@ pub mod value {
             }
             if !(version >= 1) && !self.recovered_epochs.is_empty() {
                 return not_in_version("TransactionLogValue.RecoveredEpochs", version);
+            }
+            if !(version >= 1) && !self.late_markers.is_empty() {
+                return not_in_version("TransactionLogValue.LateMarkers", version);
             }
             if !(version >= 1) && self.client_transaction_version != 0 {
                 return not_in_version("TransactionLogValue.ClientTransactionVersion", version);
@@ -250,6 +264,16 @@ pub mod value {
                         "TransactionLogValue.RecoveredEpochs",
                         true,
                         &self.recovered_epochs,
+                    )?;
+                    writer.end_tag(start);
+                }
+                if !self.late_markers.is_empty() {
+                    let start = writer.begin_tag(&count, 18524);
+                    writer.structs(
+                        "TransactionLogValue.LateMarkers",
+                        true,
+                        &self.late_markers,
+                        version,
                     )?;
                     writer.end_tag(start);
                 }
@@ -327,6 +351,48 @@ pub mod value {
             writer.i64(self.offset);
             writer.i64(self.first_offset);
             writer.i32(self.first_epoch);
+            writer.empty_tags();
+            Ok(())
+        }
+    }
+
+    /// The struct `StoredLateMarker`, versions 1.
+    #[derive(Clone, Debug, PartialEq, Default)]
+    pub struct StoredLateMarker {
+        /// `Topic`, string, versions 1+.
+        pub topic: Text,
+        /// `PartitionIndex`, int32, versions 1+.
+        pub partition_index: i32,
+        /// `ProducerId`, int64, versions 1+.
+        pub producer_id: i64,
+        /// `ProducerEpoch`, int16, versions 1+.
+        pub producer_epoch: i16,
+        /// `Committed`, bool, versions 1+.
+        pub committed: bool,
+        /// `TransactionVersion`, int16, versions 1+.
+        pub transaction_version: i16,
+    }
+
+    impl Struct for StoredLateMarker {
+        fn read(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+            let mut value = Self::default();
+            value.topic = reader.text("StoredLateMarker.Topic", true)?;
+            value.partition_index = reader.i32("StoredLateMarker.PartitionIndex")?;
+            value.producer_id = reader.i64("StoredLateMarker.ProducerId")?;
+            value.producer_epoch = reader.i16("StoredLateMarker.ProducerEpoch")?;
+            value.committed = reader.bool("StoredLateMarker.Committed")?;
+            value.transaction_version = reader.i16("StoredLateMarker.TransactionVersion")?;
+            reader.skip_tags("StoredLateMarker")?;
+            Ok(value)
+        }
+
+        fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
+            writer.text("StoredLateMarker.Topic", true, &self.topic)?;
+            writer.i32(self.partition_index);
+            writer.i64(self.producer_id);
+            writer.i16(self.producer_epoch);
+            writer.bool(self.committed);
+            writer.i16(self.transaction_version);
             writer.empty_tags();
             Ok(())
         }
