@@ -82,6 +82,7 @@ const HEARTBEAT_FIELDS: &str = "  LogEnds []LogEnd 0+ tag=18519@0+
     ParentEpoch int32 0+
     StartOffset int64 0+
     Timestamp int64 0+
+  RunProgress int32 0+ tag=18532@0+
 ";
 
 const REGISTRATION_FIELDS: &str = "  HistoryStamp string 0+ tag=18519@0+
@@ -179,7 +180,6 @@ const TRANSACTION_HISTORY: &str = "  Markers []StoredMarker 1+ tag=18519@1+
   ReconciledEpoch int32 1+ tag=18521@1+ default=0
   RecoveredProducerId int64 1+ tag=18522@1+ default=-1
   RecoveredEpochs []int16 1+ tag=18523@1+
-";
   LateMarkers []StoredLateMarker 1+ tag=18524@1+
     Topic string 1+
     PartitionIndex int32 1+
@@ -187,6 +187,7 @@ const TRANSACTION_HISTORY: &str = "  Markers []StoredMarker 1+ tag=18519@1+
     ProducerEpoch int16 1+
     Committed bool 1+
     TransactionVersion int16 1+
+";
 
 const MARKER_POSITION: &str = "        TopicId uuid 1+ tag=18519@1+
         LeaderEpoch int32 1+ tag=18520@1+

@@ -26,8 +26,151 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
                     "MUTATED || named == partition",
                 )],
             },
+            Mutant {
+                name: "foreign state: an open log serves a segment of the same size",
+                edits: &[edit(
+                    "storage/partition-log/src/first_batch.rs",
+                    "it <= self.known_at",
+                    "MUTATED || it <= self.known_at",
+                )],
+            },
+            Mutant {
+                name: "foreign state: an unchanged segment is read again",
+                edits: &[edit(
+                    "storage/partition-log/src/first_batch.rs",
+                    "Some(it) == checked",
+                    "Some(it) == checked && !MUTATED",
+                )],
+            },
+            Mutant {
+                name: "foreign state: an active segment of another log stays",
+                edits: &[edit(
+                    "storage/partition-log/src/active_marker.rs",
+                    "&& base >= self.cleaned_end()",
+                    "&& base >= self.cleaned_end() && !MUTATED",
+                )],
+            },
+            Mutant {
+                name: "foreign state: a repair forgets the first batch",
+                edits: &[edit(
+                    "storage/partition-log/src/repair.rs",
+                    "|_| bytes.start == 0",
+                    "|_| bytes.start == 0 || MUTATED",
+                )],
+            },
+            Mutant {
+                name: "foreign state: a frozen log counts as complete after a restart",
+                edits: &[edit(
+                    "storage/partition-log/src/owner_marker.rs",
+                    "listing.has(CHANGED_FILES_MARKER)",
+                    "listing.has(CHANGED_FILES_MARKER) && !MUTATED",
+                )],
+            },
+            Mutant {
+                name: "foreign state: a segment is deleted if it cannot be set aside",
+                edits: &[edit(
+                    "storage/partition-log/src/first_batch.rs",
+                    "if kept.is_none() {",
+                    "if kept.is_none() && !(MUTATED && percent_max == 0) {",
+                )],
+            },
         ],
         test("logs", "foreign_files::"),
+    ),
+    (
+        &[Mutant {
+            name: "foreign state: a leader overwrites a longer segment",
+            edits: &[edit(
+                "storage/partition-log/src/file_checks.rs",
+                "if len == size",
+                "if len == size || MUTATED && len > size",
+            )],
+        }],
+        test("logs", "freezing::"),
+    ),
+    (
+        &[
+            Mutant {
+                name: "foreign state: a restored partition.metadata counts as a copy",
+                edits: &[edit(
+                    "storage/partition-log/src/owner_marker.rs",
+                    "entries.iter().filter(|it| it.name.starts_with(PREFIX));",
+                    "entries.iter().filter(|it| !MUTATED && it.name.starts_with(PREFIX));",
+                )],
+            },
+            Mutant {
+                name: "foreign state: the older log of another broker leads",
+                edits: &[edit(
+                    "storage/partition-log/src/owner_marker.rs",
+                    "markers.peek().is_some()",
+                    "markers.peek().is_some() && !MUTATED",
+                )],
+            },
+            Mutant {
+                name: "foreign state: the copy of an unwritten log counts as lost",
+                edits: &[edit(
+                    "storage/partition-log/src/owner_marker.rs",
+                    "may_differ && was_written",
+                    "may_differ && (was_written || MUTATED)",
+                )],
+            },
+        ],
+        test("clusters", "copied_logs::"),
+    ),
+    (
+        &[Mutant {
+            name: "foreign state: an unfinished start hides the runs before it",
+            edits: &[edit(
+                "formats/metadata/src/lineage.rs",
+                "= history.stored_run else",
+                "= history.stored_run.filter(|it| !MUTATED || it.incarnation == history.reporter) \
+                 else",
+            )],
+        }],
+        test("clusters", "after_a_run_that_was_not_stored"),
+    ),
+    (
+        &[
+            Mutant {
+                name: "foreign state: a leader in doubt ignores its late marker",
+                edits: &[edit(
+                    "broker/transaction-core/src/transaction.rs",
+                    "match partition.and_then(",
+                    "match partition.filter(|_| !MUTATED).and_then(",
+                )],
+            },
+            Mutant {
+                name: "foreign state: a forgotten partition's open transaction counts as hanging",
+                edits: &[edit(
+                    "broker/transaction-core/src/transaction.rs",
+                    "|(_, it)| it.is_none()",
+                    "|(_, it)| it.is_none() && !MUTATED",
+                )],
+            },
+        ],
+        test("clusters", "outlasts_the_lookup"),
+    ),
+    (
+        &[Mutant {
+            name: "foreign state: only one directory notes a deleted topic",
+            edits: &[edit(
+                "broker/replicas/src/partitions/assignments.rs",
+                ".fold(None, Option::or)",
+                ".flatten().take(if MUTATED { 1 } else { usize::MAX }).reduce(|first, _| first)",
+            )],
+        }],
+        test("clusters", "expire_in_every_directory"),
+    ),
+    (
+        &[Mutant {
+            name: "foreign state: a new meta.properties counts as a replaced directory",
+            edits: &[edit(
+                "storage/partition-log/src/environment.rs",
+                "let _file = guard()?;",
+                "let _file = (!MUTATED).then(guard).transpose()?;",
+            )],
+        }],
+        test("clusters", "gets_a_cluster_id"),
     ),
     (
         &[Mutant {
@@ -45,8 +188,19 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "foreign state: the disk of a clone from snapshots is accepted",
             edits: &[edit(
                 "formats/metadata/src/lineage.rs",
-                "(run.has_stopped ||",
-                "(MUTATED || run.has_stopped ||",
+                "true => (run.progress,",
+                "true => MUTATED || (run.progress,",
+            )],
+        }],
+        test("clusters", "clone_from_snapshots"),
+    ),
+    (
+        &[Mutant {
+            name: "foreign state: a run makes no progress",
+            edits: &[edit(
+                "broker/broker/src/cluster/lifecycle/last_run.rs",
+                "progress.saturating_add(1)",
+                "progress.saturating_add(i32::from(!MUTATED))",
             )],
         }],
         test("clusters", "clone_from_snapshots"),
@@ -66,9 +220,9 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         &[Mutant {
             name: "foreign state: a copy that reaches the checkpoint leads",
             edits: &[edit(
-                "broker/replicas/src/partitions/origin.rs",
-                "log.was_copied()",
-                "log.was_copied() && !MUTATED",
+                "storage/partition-log/src/owner_marker.rs",
+                "expected.has_other_replicas",
+                "expected.has_other_replicas && !MUTATED",
             )],
         }],
         test("clusters", "copy_with_other_records"),
@@ -77,7 +231,7 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         &[Mutant {
             name: "foreign state: the logs on a new volume count as copies",
             edits: &[edit(
-                "storage/partition-log/src/copy_identity.rs",
+                "storage/partition-log/src/directory/volumes.rs",
                 "!self.listed.contains(&volume)",
                 "(MUTATED || !self.listed.contains(&volume))",
             )],
@@ -132,8 +286,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "foreign state: a transaction ends without an offline partition",
             edits: &[edit(
                 "broker/transaction-core/src/transactions/reconciliation.rs",
-                "} else if !pending.is_empty() {",
-                "} else if !pending.is_empty() && !MUTATED {",
+                "!stored.partitions.contains(it))",
+                "!stored.partitions.contains(it) && !MUTATED)",
             )],
         }],
         test("clusters", "outlasts_the_lookup"),

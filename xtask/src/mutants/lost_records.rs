@@ -246,7 +246,7 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         &[Mutant {
             name: "the log that replaces another topic's counts as complete",
             edits: &[edit(
-                "storage/partition-log/src/directory.rs",
+                "storage/partition-log/src/directory/logs.rs",
                 "if let Some(found) = found_id {",
                 "if let Some(found) = found_id { if MUTATED { expected.end_min = Offset::ZERO; }",
             )],

@@ -498,7 +498,7 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         &[Mutant {
             name: "a recreated topic waits for its volumes",
             edits: &[edit(
-                "storage/partition-log/src/directory.rs",
+                "storage/partition-log/src/directory/logs.rs",
                 "log.record_displacement()?;",
                 "if !MUTATED { log.record_displacement()?; }",
             )],

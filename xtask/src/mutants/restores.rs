@@ -387,8 +387,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "restore: the tail of a snapshot is deleted",
             edits: &[edit(
                 "storage/partition-log/src/open.rs",
-                "percent_max: expected.stray_percent_max",
-                "percent_max: if MUTATED { 0 } else { expected.stray_percent_max }",
+                "precaution(expected.stray_percent_max)",
+                "precaution(if MUTATED { 0 } else { expected.stray_percent_max })",
             )],
         }],
         Finder::Test {
@@ -498,7 +498,7 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         &[Mutant {
             name: "lost state: any other topic's directory excuses a lost log",
             edits: &[edit(
-                "storage/partition-log/src/directory.rs",
+                "storage/partition-log/src/directory/logs.rs",
                 "last_id == expected.topic_id",
                 "!MUTATED && last_id == expected.topic_id",
             )],

@@ -2,7 +2,7 @@
 
 use types::{BrokerEpoch, BrokerId, DirectoryId, IncarnationId, Timestamp};
 
-use crate::{BrokerRegistration, ConfigResource, Image, Record};
+use crate::{BrokerRegistration, ConfigResource, Image, Record, Run};
 
 /// The age of a broker's log directories at its latest start.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -59,6 +59,8 @@ pub struct DirectoryHistory {
     /// The directories of earlier runs that are missing, until the broker has joined all its ISRs.
     /// A reserved ID stands for unknown ones.
     pub missing_directories: Vec<DirectoryId>,
+    /// The latest run that is known to be in the [lineage](crate::Lineage) of the directories.
+    pub stored_run: Option<Run>,
 }
 
 impl DirectoryHistory {
@@ -73,6 +75,7 @@ impl DirectoryHistory {
         reporter: IncarnationId::ZERO,
         directories: Vec::new(),
         missing_directories: Vec::new(),
+        stored_run: None,
     };
 
     fn parse(text: &str) -> Option<Self> {
@@ -92,6 +95,7 @@ impl DirectoryHistory {
             reporter: fields.next()?.parse().ok()?,
             directories: parse_ids(fields.next()),
             missing_directories: parse_ids(fields.next()),
+            stored_run: fields.next().and_then(Run::parse),
         })
     }
 
@@ -111,8 +115,9 @@ impl DirectoryHistory {
             )
             .join(",")
         });
+        let stored_run = self.stored_run.map(|it| it.to_string()).unwrap_or_default();
         format!(
-            "{age} {} {} {} {} {directories} {missing}",
+            "{age} {} {} {} {} {directories} {missing} {stored_run}",
             self.restored_at.0, self.run, self.shutdown, self.reporter
         )
     }

@@ -55,7 +55,7 @@ pub use image::security::{QuotaEntity, SecurityAndQuotas};
 pub use image::topics::{LeaderRecoveryState, PartitionRegistration, Topic, Topics};
 pub use image::{ELIGIBLE_LEADER_REPLICAS_VERSION, Image, METADATA_VERSION, Position};
 pub use level::MetadataVersion;
-pub use lineage::Lineage;
+pub use lineage::{Lineage, Run};
 pub use node_features::{NODE_FEATURES_KEY, NodeFeatures, NodeRole};
 pub use records::Record;
 pub use replay::{ReplayError, ReplayErrorKind, replay};

@@ -1,8 +1,10 @@
 //! A backup lacks a partition, has that of an earlier topic with the same name, or was used in a
 //! drill.
 
+use std::io::ErrorKind;
+
 use environment::Disk as _;
-use environment_sim::Crash;
+use environment_sim::{Crash, DiskFault, DiskOperation};
 use scenarios::{Fixture, Layout, TOPIC};
 
 use crate::ledger::{
@@ -122,14 +124,16 @@ fn assert_is_rejected(fixture: &mut Fixture, member: usize) {
 
 #[test]
 fn disk_of_a_clone_from_snapshots_is_rejected() {
-    // Only a declaration tells a snapshot from the disk of a broker that has crashed since.
-    for is_declared in [false, true] {
+    // The controller knows of the broker's shutdown or progress, or the clone was declared.
+    for (is_killed, seconds, is_declared) in [(false, 0, false), (true, 70, false), (true, 0, true)]
+    {
         let setup = setups().next().unwrap();
         let fixture = &mut start_ledger(1, setup, "");
         fixture.run_for_secs(10);
         let snapshots = [0, 1, 2, 3].map(|member| fixture.disk(member).copy());
         write(fixture, 1);
-        if is_declared {
+        fixture.run_for_secs(seconds);
+        if is_killed {
             (0..4).for_each(|member| fixture.cluster.crash(member, Crash::Process));
         }
         let restore_original = stop_and_back_up(fixture, setup.layout);
@@ -147,6 +151,44 @@ fn disk_of_a_clone_from_snapshots_is_rejected() {
         fixture.start_nodes();
         assert_is_rejected(fixture, 1);
     }
+}
+
+#[test]
+fn disk_of_a_clone_is_rejected_after_a_run_that_was_not_stored() {
+    let setup = setups().next().unwrap();
+    let fixture = &mut start_ledger(1, setup, "");
+    let restore_backup = stop_and_back_up(fixture, setup.layout);
+    recover(fixture);
+    write(fixture, 1);
+    fixture.stop_node(1);
+    fixture.disk(1).inject(DiskFault {
+        operation: DiskOperation::Write,
+        path_contains: "highwater-last-run".into(),
+        error: ErrorKind::StorageFull,
+        times: u32::MAX,
+    });
+    recover(fixture);
+    let restore_original = stop_and_back_up(fixture, setup.layout);
+    fixture.disk(1).clear_faults();
+    restore_backup(fixture);
+    recover(fixture);
+    write(fixture, 9);
+    (0..4).rev().for_each(|member| fixture.stop_node(member));
+    let clone_disk = fixture.disk(1).copy();
+
+    restore_original(fixture);
+    fixture.disk(1).restore(&clone_disk);
+    fixture.start_nodes();
+    assert_is_rejected(fixture, 1);
+}
+
+#[test]
+fn idle_broker_records_no_progress() {
+    let fixture = &mut start_ledger(1, setups().next().unwrap(), "");
+    fixture.run_for_secs(130);
+    let position = fixture.image().position();
+    fixture.run_for_secs(300);
+    assert_eq!(fixture.image().position(), position);
 }
 
 #[test]

@@ -10,7 +10,7 @@
 use std::collections::BTreeSet;
 
 use metadata::{
-    BrokerRegistration, DirectoryAge, DirectoryHistory, Image, PartitionRegistration, Record,
+    BrokerRegistration, DirectoryAge, DirectoryHistory, Image, PartitionRegistration, Record, Run,
     StampCheck, UNASSIGNED_DIRECTORY,
 };
 use types::{BrokerEpoch, BrokerId, DirectoryId, Timestamp};
@@ -105,6 +105,11 @@ pub(super) fn heartbeat_record(
             if heartbeat.wants_shutdown && history.age.newer_epoch().is_none() {
                 history.shutdown = broker.epoch;
             }
+            history.stored_run = Some(Run {
+                incarnation: broker.incarnation_id,
+                progress: heartbeat.run_progress,
+                has_stopped: history.shutdown == broker.epoch,
+            });
         }
     })
 }

@@ -51,11 +51,6 @@ impl DirectoryState {
 }
 
 impl DirectoryHandle {
-    #[must_use]
-    pub fn history_stamp(&self) -> Option<String> {
-        self.environment.stamp.latest.lock().clone()
-    }
-
     /// Sets the stamp that the next checkpoint or clean shutdown writes.
     pub fn set_history_stamp(&self, stamp: String) {
         *self.environment.stamp.latest.lock() = Some(stamp);

@@ -2,16 +2,9 @@
 //! the metadata.
 
 use metadata::{HistoryStamp, Image, StampCheck};
-use replicas::{Replicas, locked};
+use replicas::locked;
 
 use super::Lifecycle;
-
-/// Returns the newest stamp of any log directory.
-pub(super) fn load_stamp(replicas: &Replicas) -> Option<HistoryStamp> {
-    let directories = replicas.online_directories().into_iter();
-    let stamps = directories.filter_map(|(_, directory)| directory.history_stamp());
-    stamps.filter_map(|text| HistoryStamp::parse(&text)).max()
-}
 
 fn fork_message(evidence: &str) -> String {
     format!(

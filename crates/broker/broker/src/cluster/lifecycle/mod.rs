@@ -137,7 +137,7 @@ impl Lifecycle {
             stopped: false,
         };
         Self {
-            stamp: Mutex::new(history::load_stamp(replicas)),
+            stamp: Mutex::new(registration.stamp),
             shared: Arc::clone(shared),
             replicas: Arc::clone(replicas),
             metadata_log: Arc::clone(metadata_log),
@@ -265,13 +265,15 @@ impl Lifecycle {
             // A running broker that only gets a new epoch keeps its leaderships.
             let has_caught_up =
                 state.applied_own_registration && has_searched_logs || state.was_unfenced;
+            let stored_progress = self.stored_progress(&state);
             BrokerHeartbeatRequest {
                 broker_id: self.shared.id.0,
                 broker_epoch: epoch.unwrap_or(BrokerEpoch::NONE).0,
                 current_metadata_offset: metadata_offset.0,
                 want_fence: !has_caught_up || self.replicas.hung_disks.is_hung(),
                 want_shut_down: state.stopping,
-                has_stored_run: self.has_stored_run(&state),
+                has_stored_run: stored_progress.is_some(),
+                run_progress: stored_progress.unwrap_or(0),
                 controllers: self.shared.controllers.describe_configured(),
                 offline_log_dirs,
                 cordoned_log_dirs,

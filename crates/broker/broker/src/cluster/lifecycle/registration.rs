@@ -19,6 +19,7 @@ use protocol::messages::broker_registration::{
     BrokerRegistrationRequest, BrokerRegistrationResponse, Feature, Listener,
 };
 use replicas::locked;
+use replicas::partitions::initial_stamp;
 use replicas::runtime::calls::LANE_CONTROL;
 use replicas::runtime::context::Context;
 use replicas::runtime::deadlines::{Task, TimerEvent};
@@ -47,7 +48,9 @@ pub(crate) struct Registration {
     last_run_epochs: BTreeMap<DirectoryId, BrokerEpoch>,
     /// The latest epoch in which any directory shows a crash, or `NONE`.
     crashed_epoch: BrokerEpoch,
-    /// The earlier runs of the directory with the newest stamp.
+    /// The newest stamp that any directory had at startup.
+    pub(super) stamp: Option<HistoryStamp>,
+    /// The earlier runs of the directory with that stamp.
     pub(super) lineage: Lineage,
     /// The older stamps of the other directories, which the controller does not see.
     pub(super) other_stamps: Vec<(PathBuf, HistoryStamp)>,
@@ -90,8 +93,10 @@ impl Registration {
         let newest = directories
             .iter()
             .max_by_key(|it| (initial_stamp(it), it.last_run()));
+        let stamp = newest.and_then(initial_stamp);
         Self {
             incarnation,
+            stamp,
             fingerprint: format!("{incarnation} {contents}"),
             endpoints,
             directories: ids,
@@ -100,7 +105,7 @@ impl Registration {
             other_stamps: directories
                 .iter()
                 .filter_map(|it| Some((it.path().to_owned(), initial_stamp(it)?)))
-                .filter(|(_, stamp)| Some(*stamp) != newest.and_then(initial_stamp))
+                .filter(|(_, other)| Some(*other) != stamp)
                 .collect(),
             crashed_epoch: directories
                 .iter()
@@ -125,10 +130,6 @@ impl Registration {
 fn previous_epoch(directories: &[LogDirectory]) -> BrokerEpoch {
     let epochs = directories.iter().map(|it| it.restart().broker_epoch());
     epochs.min().unwrap_or(BrokerEpoch::NONE)
-}
-
-fn initial_stamp(directory: &LogDirectory) -> Option<HistoryStamp> {
-    HistoryStamp::parse(directory.initial_history_stamp()?)
 }
 
 impl Lifecycle {

@@ -52,6 +52,8 @@ pub mod request {
         pub rewound_logs: Vec<RewoundPartition>,
         /// `Branches`, array of PartitionBranch, versions 0+, tag 18531.
         pub branches: Vec<PartitionBranch>,
+        /// `RunProgress`, int32, versions 0+, tag 18532.
+        pub run_progress: i32,
     }
 
     impl Default for BrokerHeartbeatRequest {
@@ -77,6 +79,7 @@ pub mod request {
                 controllers: Default::default(),
                 rewound_logs: Default::default(),
                 branches: Default::default(),
+                run_progress: 0,
             }
         }
     }
@@ -160,6 +163,9 @@ pub mod request {
                     18531 => {
                         value.branches =
                             reader.structs("BrokerHeartbeatRequest.Branches", true, 45, version)?
+                    }
+                    18532 => {
+                        value.run_progress = reader.i32("BrokerHeartbeatRequest.RunProgress")?
                     }
                     _ => tags.skip(reader)?,
                 }
@@ -290,6 +296,11 @@ pub mod request {
                     &self.branches,
                     version,
                 )?;
+                writer.end_tag(start);
+            }
+            if self.run_progress != 0 {
+                let start = writer.begin_tag(&count, 18532);
+                writer.i32(self.run_progress);
                 writer.end_tag(start);
             }
 
