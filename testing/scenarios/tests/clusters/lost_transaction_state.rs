@@ -147,7 +147,20 @@ fn lost_commit_reaches_partition_that_was_offline() {
 
 #[test]
 fn commit_reaches_forgotten_partition_that_outlasts_the_lookup_offline() {
-    for (bumps_epoch, returns_while_open) in [(false, false), (true, false), (false, true)] {
+    #[derive(PartialEq)]
+    enum Return {
+        WhileOpen,
+        Later,
+        /// The leader can reach the coordinator, but gets no marker from it.
+        Unreachable,
+    }
+    for (bumps_epoch, when) in [
+        (false, Return::Later),
+        (true, Return::Later),
+        (false, Return::WhileOpen),
+        (false, Return::Unreachable),
+        (true, Return::Unreachable),
+    ] {
         let (ref mut fixture, mut producer) = start(bumps_epoch);
         for topic in TOPICS {
             producer.send(fixture, topic);
@@ -164,7 +177,7 @@ fn commit_reaches_forgotten_partition_that_outlasts_the_lookup_offline() {
         fixture.disk(COORDINATOR).restore(&copy);
         fixture.start_node(COORDINATOR);
         fixture.run_for_secs(45);
-        if returns_while_open {
+        if when == Return::WhileOpen {
             recover(fixture);
             fixture.run_for_secs(150);
         }
@@ -172,6 +185,14 @@ fn commit_reaches_forgotten_partition_that_outlasts_the_lookup_offline() {
         // The next transaction does not wait for that partition.
         producer.send(fixture, TOPICS[0]);
         assert_eq!(producer.end(fixture, TxnResult::Commit), 0);
+        if when == Return::Unreachable {
+            // After its start, the leader must not be in doubt of the transaction.
+            let [from, to] = [COORDINATOR, TOPICS[1].1].map(|it| fixture.cluster.process(it));
+            fixture.cluster.simulation.block_connections(from, to);
+            fixture.start_nodes();
+            fixture.run_for_secs(100);
+            fixture.heal();
+        }
         recover(fixture);
         fixture.run_for_secs(200);
         assert_ended(fixture, &[]);

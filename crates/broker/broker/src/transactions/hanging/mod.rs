@@ -113,6 +113,8 @@ struct Lookup {
     coordinators: CoordinatorLeaders,
     /// The coordinators that have not responded yet.
     pending_coordinators: BTreeSet<BrokerId>,
+    /// The transactions that a coordinator knows to have ended with a commit.
+    committed: BTreeSet<TransactionKey>,
     evidence: Evidence,
 }
 
@@ -187,16 +189,14 @@ impl HangingTransactions {
             return;
         }
         let mut request = unfiltered::list_request(suspects.iter().map(|it| it.0.producer_id));
-        request.in_doubt = suspects
-            .iter()
-            .map(|(_, it)| outcomes::epoch_query(it))
-            .collect();
+        request.in_doubt = suspects.iter().map(outcomes::epoch_query).collect();
         let started = cx.now.instant;
         state.lookup = Some(Lookup {
             started_at: started,
             suspects,
             coordinators,
             pending_coordinators: waiting.clone(),
+            committed: BTreeSet::new(),
             evidence: Evidence::default(),
         });
         drop(state);
@@ -262,12 +262,9 @@ impl HangingTransactions {
                 .contains(&unfiltered::coverage(*it))
         };
         lookup.evidence.may_omit_ids |= !led.values().all(is_covered);
-        for ((_, it), outcome) in lookup.suspects.iter().zip(&listed.outcomes) {
+        for ((key, _), outcome) in lookup.suspects.iter().zip(&listed.outcomes) {
             if *outcome == outcomes::COMMITTED {
-                lookup
-                    .evidence
-                    .committed
-                    .insert((it.producer_id, it.producer_epoch));
+                lookup.committed.insert(*key);
             }
         }
         // A broker may still list IDs from a partition that it no longer leads.
@@ -334,7 +331,10 @@ impl HangingTransactions {
             };
             let partition = (topic.name.as_str(), key.partition);
             let epoch = transaction.producer_epoch;
-            let verdict = lookup.evidence.verdict(partition, key.producer_id, epoch);
+            let verdict = match lookup.committed.contains(&key) {
+                true => Verdict::Hanging { committed: true },
+                false => lookup.evidence.verdict(partition, key.producer_id, epoch),
+            };
             let Verdict::Hanging { committed } = verdict else {
                 state.suspected.remove(&key);
                 continue;

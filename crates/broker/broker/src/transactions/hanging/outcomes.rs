@@ -18,7 +18,9 @@ use types::{
     BrokerId, LeaderEpoch, Offset, PartitionIndex, ProducerEpoch, ProducerId, TopicPartition,
 };
 
-use super::{CoordinatorLeaders, HangingTransactions, coordinator_leaders, unfiltered};
+use super::{
+    CoordinatorLeaders, HangingTransactions, TransactionKey, coordinator_leaders, unfiltered,
+};
 use crate::api::access::topic_by_id_without_acl_check;
 use crate::coordinator::Leadership;
 
@@ -80,11 +82,14 @@ fn to_query((hosted, transaction): &(Arc<HostedPartition>, InDoubtTransaction)) 
     }
 }
 
-/// Returns a query that only the producer's epoch can answer, because no marker follows it.
-pub(super) fn epoch_query(transaction: &OpenTransaction) -> InDoubtQuery {
+/// Returns a query that no written marker follows, so that only the producer's epoch or a late
+/// marker can answer it.
+pub(super) fn epoch_query((key, transaction): &(TransactionKey, OpenTransaction)) -> InDoubtQuery {
     InDoubtQuery {
         producer_id: transaction.producer_id.0,
         producer_epoch: transaction.producer_epoch.0,
+        topic_id: key.topic,
+        partition_index: key.partition.0,
         leader_epoch: i32::MAX,
         ..InDoubtQuery::default()
     }

@@ -1,7 +1,5 @@
 //! Decides from the coordinators' responses whether an open transaction is hanging.
 
-use std::collections::BTreeSet;
-
 use protocol::messages::describe_transactions::TransactionState;
 use types::{PartitionIndex, ProducerEpoch, ProducerId};
 
@@ -20,8 +18,6 @@ pub(super) struct Evidence {
     pub(super) descriptions: Vec<TransactionDescription>,
     /// At least one coordinator did not confirm that it listed every transactional id.
     pub(super) may_omit_ids: bool,
-    /// The epochs that a coordinator knows to have ended with a commit.
-    pub(super) committed: BTreeSet<(ProducerId, ProducerEpoch)>,
 }
 
 /// The conclusion about a transaction that is open in a partition.
@@ -45,9 +41,6 @@ impl Evidence {
         producer_id: ProducerId,
         epoch: ProducerEpoch,
     ) -> Verdict {
-        if self.committed.contains(&(producer_id, epoch)) {
-            return Verdict::Hanging { committed: true };
-        }
         let descriptions = self.descriptions.iter();
         let mut matching = descriptions.filter(|it| it.state.producer_id == producer_id.0);
         match (matching.next(), matching.next()) {
@@ -123,7 +116,6 @@ mod tests {
         let evidence = Evidence {
             descriptions: states.iter().map(describe).collect(),
             may_omit_ids: !is_unfiltered,
-            ..Evidence::default()
         };
         evidence.verdict(("t", PartitionIndex(1)), ProducerId(7), ProducerEpoch(4))
     }
