@@ -24,6 +24,8 @@ use crate::cli::{Failure, humanize, server};
 use crate::server::wiring::offline_environment;
 
 const EPOCH_ZNODE: &str = "/controller_epoch";
+/// Covers the elections that other brokers have seen since this one stopped.
+const EPOCH_GAP: i32 = 1000;
 const ZOOKEEPER_TIMEOUT: Duration = Duration::from_secs(15);
 
 pub(crate) fn declare_restore(
@@ -99,7 +101,7 @@ fn reject_nested_backups(config: &BrokerConfig) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Raises the controller epoch in ZooKeeper to the highest that this broker has seen.
+/// Raises the controller epoch in ZooKeeper above any that the brokers have seen.
 fn continue_with_zookeeper(config: &BrokerConfig, output: &Output) -> Result<(), Failure> {
     let Some(zookeeper) = &config.zookeeper else {
         return Err(Failure::usage("the file does not set zookeeper.connect"));
@@ -123,15 +125,16 @@ fn continue_with_zookeeper(config: &BrokerConfig, output: &Output) -> Result<(),
             "Run the command on a broker whose log asks for it.",
         ));
     }
+    let raised = seen.saturating_add(EPOCH_GAP);
     let write = Write::Set {
         path: EPOCH_ZNODE.to_owned(),
-        data: seen.to_string().into(),
+        data: raised.to_string().into(),
         version: Some(version),
     };
     client.write(vec![write]).map_err(failed)?;
     client.close();
-    let text = format!("raised {EPOCH_ZNODE} from {stored} to {seen}");
-    output.print_result(&text, &json!({"controller_epoch": seen}))
+    let text = format!("raised {EPOCH_ZNODE} from {stored} to {raised}");
+    output.print_result(&text, &json!({"controller_epoch": raised}))
 }
 
 fn are_all_online(directories: &Result<Vec<LogDirectoryState>, ClientError>) -> bool {

@@ -22,6 +22,13 @@ pub(super) fn cases() -> Vec<FaultCase> {
         )
         .with_sabotage("the znode is not deleted"),
         scenario(
+            "zk-older-epoch",
+            "One command continues after `/controller_epoch` has gone back, even on a broker that \
+             has missed elections",
+            older_epoch,
+        )
+        .with_sabotage("the command is not run"),
+        scenario(
             "zk-state-znode",
             "A partition's `state` znode follows its leader and its ISR",
             state_znode,
@@ -83,6 +90,34 @@ fn controller_znode_deleted(context: &Context<'_>) -> Result<String, Failure> {
         .admin()
         .create_topic(&NewTopic::auto_assigned("after", 1, 3))?;
     Ok(summary)
+}
+
+fn older_epoch(context: &Context<'_>) -> Result<String, Failure> {
+    let mut cluster = context.start(Layout::combined(3))?;
+    let first = cluster.active_controller()?;
+    for _ in 0..2 {
+        let stopped = cluster.active_controller()?;
+        cluster.node(stopped)?.stop()?;
+        until(TIMEOUT, "another controller is active", || {
+            Ok(Some(cluster.active_controller()?).filter(|id| *id != stopped))
+        })?;
+    }
+    let last = cluster.active_controller()?;
+    cluster.node(last)?.stop()?;
+    cluster
+        .zookeeper()?
+        .shell(&["set", "/controller_epoch", "0"])?;
+    if !context.sabotaged {
+        let file = cluster.node(first)?.properties_path().display().to_string();
+        let command = ["cluster", "declare-restore", &file, "--zookeeper-only"];
+        cluster.run_command(&command)?.require_success()?;
+    }
+    cluster.node(last)?.spawn()?;
+    until(TIMEOUT, "the last controller is active again", || {
+        Ok(Some(cluster.active_controller()?).filter(|id| *id == last))
+    })?;
+    let epoch = read_znode(&mut cluster, "/controller_epoch")?;
+    Ok(format!("broker {last} was elected in epoch {epoch}"))
 }
 
 fn state_znode(context: &Context<'_>) -> Result<String, Failure> {
