@@ -110,8 +110,24 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
                 name: "foreign state: the copy of an unwritten log counts as lost",
                 edits: &[edit(
                     "storage/partition-log/src/owner_marker.rs",
-                    "may_differ && was_written",
-                    "may_differ && (was_written || MUTATED)",
+                    "may_differ && self.has_written_segment()",
+                    "may_differ && (self.has_written_segment() || MUTATED)",
+                )],
+            },
+            Mutant {
+                name: "foreign state: the backup of an unwritten log counts as incomplete",
+                edits: &[edit(
+                    "storage/partition-log/src/expectation.rs",
+                    "&& self.is_other_copy(entries)",
+                    "&& self.is_other_copy(entries) && !MUTATED",
+                )],
+            },
+            Mutant {
+                name: "foreign state: a backup without its segments counts as unwritten",
+                edits: &[edit(
+                    "storage/partition-log/src/expectation.rs",
+                    "&& !entries.iter().any(is_active_marker)",
+                    "&& (MUTATED || !entries.iter().any(is_active_marker))",
                 )],
             },
         ],
@@ -145,6 +161,14 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
                     "broker/transaction-core/src/transaction.rs",
                     "|(_, it)| it.is_none()",
                     "|(_, it)| it.is_none() && !MUTATED",
+                )],
+            },
+            Mutant {
+                name: "foreign state: a hanging transaction's late marker is ignored",
+                edits: &[edit(
+                    "broker/broker/src/transactions/hanging/outcomes.rs",
+                    "topic_id: key.topic,",
+                    "topic_id: if MUTATED { Default::default() } else { key.topic },",
                 )],
             },
         ],

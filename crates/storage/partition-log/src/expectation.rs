@@ -5,8 +5,10 @@
 
 use std::ops::Range;
 
+use environment::Entry;
 use types::{LogBranches, Now, Offset, TopicId};
 
+use crate::active_marker;
 use crate::directory::Restart;
 use crate::error::LogError;
 use crate::log::{PartitionLog, Recovery};
@@ -19,7 +21,8 @@ pub enum EndPolicy {
     Keep,
     /// They are removed if the files end before them.
     TruncateMissing,
-    /// They are also removed if the files end with a torn batch, which is set aside.
+    /// They are also removed if the files end with a torn batch, which is set aside. This applies
+    /// after a declared restore.
     TruncateTorn,
 }
 
@@ -61,6 +64,31 @@ pub(crate) struct RecordedEnd {
 }
 
 impl PartitionLog {
+    /// Drops the checkpoints of a log that was restored by itself, from a backup that predates its
+    /// first record. They would make it look like a gap in that backup.
+    pub(crate) fn accept_unwritten_backup(
+        &self,
+        entries: &[Entry],
+        expected: &mut ExpectedLog<'_>,
+    ) -> Result<(), LogError> {
+        let is_active_marker = |it: &Entry| it.name.starts_with(active_marker::PREFIX);
+        if expected.end_policy == EndPolicy::TruncateTorn
+            && self.is_other_copy(entries)
+            && !self.has_written_segment()
+            && !entries.iter().any(is_active_marker)
+        {
+            self.files
+                .environment
+                .forget_checkpoints(self.partition())?;
+            expected.end_min = Offset::ZERO;
+        }
+        Ok(())
+    }
+
+    pub(crate) fn has_written_segment(&self) -> bool {
+        (self.segments.iter()).any(|it| it.size > 0 || it.base > Offset::ZERO)
+    }
+
     /// Compares the log with what is known of it, and records any difference. Returns the offset
     /// at which the log must end.
     pub(crate) fn check_expectation(

@@ -72,6 +72,9 @@ impl PartitionLog {
             .find(|it| it.name == NEEDS_RECOVERY_MARKER);
         let restart = marker.map_or(restart, |it| restart.after_postponement(it));
         let orphans = log.load_files(&listing, now.wall)?;
+        if orphans.is_empty() {
+            log.accept_unwritten_backup(&listing.entries, &mut expected)?;
+        }
         let foreign_segments = log.load_segment_list(&mut listing, restart, expected, now)?;
         let is_former_branch = log.is_former_branch(expected.branches)?;
         if is_former_branch {

@@ -14,7 +14,7 @@ use std::io::{self, ErrorKind};
 use std::path::Path;
 
 use environment::{Disk, Entry};
-use types::{DirectoryId, Offset, PartitionIndex, Timestamp, TopicId, TopicPartition};
+use types::{DirectoryId, PartitionIndex, Timestamp, TopicId, TopicPartition};
 
 use crate::copy_identity::CopyIdentity;
 use crate::directory::strays::{StrayReason, mark_stray};
@@ -219,11 +219,10 @@ impl PartitionLog {
         // Kafka before 2.8 has no topic IDs.
         let needs_id = expected.is_out_of_sync
             || !self.files.environment.is_imported && !self.files.is_metadata_log();
-        let was_written = (self.segments.iter()).any(|it| it.size > 0 || it.base > Offset::ZERO);
         let may_differ = is_adopted
             || is_anonymous && needs_id
             || expected.has_other_replicas && self.has_other_files(listing, restart)?;
-        if may_differ && was_written {
+        if may_differ && self.has_written_segment() {
             self.record_lost_files()?;
         }
         self.load_active_marker(&listing.entries)?;

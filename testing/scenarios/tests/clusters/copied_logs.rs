@@ -84,6 +84,40 @@ fn unwritten_partition_gets_a_leader_after_its_directories_are_restored() {
 }
 
 #[test]
+fn declared_restore_of_an_empty_log_needs_an_election_only_if_the_backup_lacks_files() {
+    for is_written_first in [false, true] {
+        let fixture = &mut start_with_two_partitions();
+        let log = format!("/data/{TOPIC}-1");
+        if is_written_first {
+            write_to_second_partition(fixture);
+        }
+        for member in REPLICAS.into_iter().rev() {
+            fixture.stop_node(member);
+            copy_files(fixture, member, &log, "/backup");
+        }
+        wait_for_second_partition(fixture);
+        write_to_second_partition(fixture);
+        fixture.run_for_secs(6);
+        for member in REPLICAS.into_iter().rev() {
+            fixture.stop_node(member);
+            let disk = fixture.disk(member);
+            disk.remove_dir_all(log.as_ref()).unwrap();
+            for file in disk.files_below("/backup".as_ref()) {
+                if is_written_first && file.starts_with("/backup/0") {
+                    disk.remove_file(file.as_ref()).unwrap();
+                }
+            }
+            copy_files(fixture, member, "/backup", &log);
+            fixture.declare_restore(member);
+        }
+        recover(fixture);
+        fixture.accept_rollback();
+        fixture.run_for_secs(30);
+        assert_eq!(fixture.partition(TOPIC, 1).has_leader(), !is_written_first);
+    }
+}
+
+#[test]
 fn older_directory_of_another_broker_does_not_lead_after_a_kill() {
     let fixture = &mut start_ledger(1, setups().next().unwrap(), "");
     fixture.alter_config((TOPIC_RESOURCE, TOPIC), "flush.messages", "1000");
