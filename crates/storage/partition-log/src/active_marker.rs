@@ -1,8 +1,11 @@
-//! The `active.BASE.CRC` marker, which has the checksum of the active segment's first batch.
+//! The `active.BASE.CRC.deleted` marker, with the checksum of the active segment's first batch.
 //!
 //! The [segment list](crate::first_batch) has those of the sealed segments only, and most logs have
-//! no list. The marker is an empty file that changes before the write, and needs no flush. After
-//! a machine crash it may be outdated, so it then only causes a comparison with the other replicas.
+//! no list. The marker is an empty file that changes before the write, and needs no flush of its
+//! own. After a machine crash, that of an unflushed segment may be outdated, so it then only causes
+//! a comparison with the other replicas.
+//!
+//! Kafka and earlier releases do not update it, but remove it because of its suffix.
 
 use environment::Entry;
 use records::BatchHeader;
@@ -11,9 +14,10 @@ use types::Offset;
 use crate::directory::Restart;
 use crate::error::LogError;
 use crate::log::PartitionLog;
-use crate::names::{FileKind, file_name};
+use crate::names::DELETED_SUFFIX;
+use crate::segment_list::SegmentList;
 
-pub(crate) const PREFIX: &str = "active.";
+const PREFIX: &str = "active.";
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct ActiveMarker {
@@ -21,9 +25,20 @@ pub(crate) struct ActiveMarker {
     crc: u32,
 }
 
+/// How the segments of a log that is being opened compare with its marker.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum ActiveSegment {
+    /// Nothing contradicts the marker, or there is none.
+    Own,
+    Doubtful,
+    /// This segment is certain to have other records than the log wrote there.
+    Foreign(Offset),
+}
+
 impl ActiveMarker {
-    fn parse(entry: &Entry) -> Option<Self> {
-        let (base, crc) = entry.name.strip_prefix(PREFIX)?.split_once('.')?;
+    pub(crate) fn parse(entry: &Entry) -> Option<Self> {
+        let fields = entry.name.strip_prefix(PREFIX)?;
+        let (base, crc) = fields.strip_suffix(DELETED_SUFFIX)?.split_once('.')?;
         Some(Self {
             base: Offset(base.parse().ok()?),
             crc: crc.parse().ok()?,
@@ -31,7 +46,7 @@ impl ActiveMarker {
     }
 
     fn name(self) -> String {
-        format!("{PREFIX}{}.{}", self.base, self.crc)
+        format!("{PREFIX}{}.{}{DELETED_SUFFIX}", self.base, self.crc)
     }
 }
 
@@ -43,13 +58,11 @@ impl PartitionLog {
             let crc = it.first_crc.or((it.size == 0).then_some(next.crc))?;
             Some(ActiveMarker { base: it.base, crc })
         });
-        let Some(marker) = marker.filter(|it| Some(*it) != self.active_marker) else {
-            return;
-        };
-        if let Some(previous) = self.active_marker.replace(marker) {
-            let _ = self.files.remove(&previous.name());
+        if marker.is_some() && marker != self.active_marker {
+            let _ = self.remove_active_marker_if(|_| true);
+            self.active_marker = marker;
+            self.create_active_marker();
         }
-        self.create_active_marker();
     }
 
     pub(crate) fn create_active_marker(&self) {
@@ -58,76 +71,83 @@ impl PartitionLog {
         }
     }
 
-    /// Returns whether the segments of a log that is being opened contradict a marker in `entries`.
-    pub(crate) fn has_other_active_segment(
-        &self,
+    /// Removes the marker if its base offset matches. Call this before the log rewrites a segment.
+    pub(crate) fn remove_active_marker_if(
+        &mut self,
+        matches: impl FnOnce(Offset) -> bool,
+    ) -> Result<(), LogError> {
+        let marker = self.active_marker.take_if(|it| matches(it.base));
+        self.flush_state.directory_changed |= marker.is_some();
+        marker.map_or(Ok(()), |it| self.files.remove(&it.name()))
+    }
+
+    /// Compares the segments with the markers in `entries`, and adopts one that they confirm.
+    pub(crate) fn load_active_marker(
+        &mut self,
         entries: &[Entry],
+        list: &SegmentList,
         restart: Restart,
-    ) -> Result<bool, LogError> {
-        for marker in self.current_markers(entries) {
-            // A machine crash can keep a new segment without its marker.
-            if self.has_records_after(marker.base) && !restart.may_have_lost_writes()
-                || self.has_replaced_file(marker, restart)?
-            {
-                return Ok(true);
+    ) -> Result<ActiveSegment, LogError> {
+        let markers = Vec::from_iter(entries.iter().filter_map(ActiveMarker::parse));
+        // A second marker has come with a whole directory, which the operator may want restored.
+        let (is_single, trusted_end) = (markers.len() == 1, self.trusted_list_end(restart));
+        let mut found = ActiveSegment::Own;
+        for marker in markers {
+            if self.has_replaced_file(marker, list, restart)? {
+                found = match is_single && marker.base < trusted_end {
+                    true => ActiveSegment::Foreign(marker.base),
+                    false => ActiveSegment::Doubtful,
+                };
+            } else if !self.has_records_after(marker.base) {
+                self.active_marker = Some(marker);
+            } else if !restart.may_have_lost_writes() {
+                // A machine crash can keep a new segment without its marker.
+                found = ActiveSegment::Doubtful;
             }
         }
-        Ok(false)
+        self.active_marker.take_if(|_| found != ActiveSegment::Own);
+        Ok(found)
     }
 
-    /// Returns the marked segment if it is certain to have other records than this log wrote there.
-    /// A second marker has come with a whole directory, which the operator may want restored.
-    pub(crate) fn find_foreign_active_segment(
-        &self,
-        entries: &[Entry],
-        restart: Restart,
-    ) -> Result<Option<Offset>, LogError> {
-        Ok(match self.current_markers(entries)[..] {
-            [marker] if !restart.may_have_lost_writes() => {
-                (self.has_replaced_file(marker, restart)?).then_some(marker.base)
-            }
-            _ => None,
-        })
-    }
-
-    /// Adopts a marker in `entries` unless it may be outdated, and removes all others.
-    pub(crate) fn load_active_marker(&mut self, entries: &[Entry]) -> Result<(), LogError> {
-        let is_doubtful = self.files.environment.is_imported || self.has_lost_files();
+    /// Once a log is recovered, creates a marker if its active segment has none, and removes all
+    /// others in `entries`.
+    pub(crate) fn ensure_active_marker(&mut self, entries: &[Entry]) -> Result<(), LogError> {
+        let active = self.segments.last_mut();
+        if let Some(active) = active.filter(|it| it.size > 0 && !self.files.is_metadata_log()) {
+            let base = active.base;
+            let adopted = self.active_marker.filter(|it| it.base == base);
+            let known = active.first_crc.or(adopted.map(|it| it.crc));
+            active.first_crc = known.or_else(|| self.files.read_first_crc(base));
+            self.active_marker = active.first_crc.map(|crc| ActiveMarker { base, crc });
+        }
+        let mut is_present = false;
         for marker in entries.iter().filter_map(ActiveMarker::parse) {
-            if is_doubtful || self.active_marker.is_some() || self.has_records_after(marker.base) {
-                self.files.remove(&marker.name())?;
-            } else {
-                self.active_marker = Some(marker);
+            match Some(marker) == self.active_marker {
+                true => is_present = true,
+                false => self.files.remove(&marker.name())?,
             }
+        }
+        if !is_present {
+            self.create_active_marker();
         }
         Ok(())
     }
 
-    /// Kafka and earlier releases do not update the marker.
-    fn current_markers(&self, entries: &[Entry]) -> Vec<ActiveMarker> {
-        let markers = entries.iter().filter_map(ActiveMarker::parse);
-        Vec::from_iter(markers.filter(|_| !self.files.environment.is_imported))
-    }
-
-    fn has_replaced_file(&self, marker: ActiveMarker, restart: Restart) -> Result<bool, LogError> {
-        let ActiveMarker { base, crc } = marker;
-        Ok(self.segment_at(base).is_some_and(|(_, it)| it.size > 0)
-            && base >= self.cleaned_end()
-            && self.has_changed_since_checkpoint(base, restart)
+    fn has_replaced_file(
+        &self,
+        ActiveMarker { base, crc }: ActiveMarker,
+        list: &SegmentList,
+        restart: Restart,
+    ) -> Result<bool, LogError> {
+        let segment = self.segment_at(base).filter(|(_, it)| it.size > 0);
+        let may_have_changed = |(_, it)| !restart.is_clean() || self.may_have_changed(it, list);
+        Ok(base >= self.cleaned_end()
+            && segment.is_some_and(may_have_changed)
             && self.has_other_first_batch(base, crc)?)
     }
 
     fn has_records_after(&self, base: Offset) -> bool {
         let mut later = self.segments.iter().rev().take_while(|it| it.base > base);
         later.any(|it| it.size > 0)
-    }
-
-    /// If the file system lacks the times, only a clean shutdown rules a change out.
-    fn has_changed_since_checkpoint(&self, base: Offset, restart: Restart) -> bool {
-        let changed_at = self.files.changed_at(&file_name(base, FileKind::Log));
-        let times = changed_at.zip(self.files.environment.checkpointed_at);
-        times.map_or(!restart.is_clean(), |(changed, checkpointed)| {
-            changed >= checkpointed
-        })
     }
 }

@@ -8,7 +8,7 @@ use std::ops::Range;
 use environment::Entry;
 use types::{LogBranches, Now, Offset, TopicId};
 
-use crate::active_marker;
+use crate::active_marker::ActiveMarker;
 use crate::directory::Restart;
 use crate::error::LogError;
 use crate::log::{PartitionLog, Recovery};
@@ -71,7 +71,7 @@ impl PartitionLog {
         entries: &[Entry],
         expected: &mut ExpectedLog<'_>,
     ) -> Result<(), LogError> {
-        let is_active_marker = |it: &Entry| it.name.starts_with(active_marker::PREFIX);
+        let is_active_marker = |it: &Entry| ActiveMarker::parse(it).is_some();
         if expected.end_policy == EndPolicy::TruncateTorn
             && self.is_other_copy(entries)
             && !self.has_written_segment()

@@ -3,13 +3,13 @@
 //! Segments do not name their partition, and every partition has one at offset 0. The segment list
 //! therefore has the checksum of each sealed segment's first batch, which only compaction changes.
 //! A compacted segment that differs may be an older version, and is treated as one. A file is read
-//! only if its status has changed since the log last wrote it.
+//! only if its status has changed since it was last checked.
 
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use environment::OpenMode;
+use environment::{File, OpenMode};
 use fail_stop::Mutex;
 use types::{Now, Offset};
 
@@ -24,8 +24,6 @@ use crate::segment_list::SegmentList;
 use crate::tail_copy::SetAsideOptions;
 
 const LINE_PREFIX: &str = "first ";
-/// How much later than its clock reading an append or a roll usually changes a file.
-const WRITE_DELAY: Duration = Duration::from_millis(100);
 
 /// The last status change after which a check has found a segment's own first batch. Jobs share it
 /// with the log. This is a leaf lock.
@@ -36,7 +34,7 @@ pub(crate) type CheckedChange = Arc<Mutex<Option<SystemTime>>>;
 pub(crate) struct FirstBatch {
     segment: Offset,
     crc: u32,
-    /// When the log last wrote or loaded the file.
+    /// When the log created or loaded the file.
     known_at: SystemTime,
     checked_change: CheckedChange,
 }
@@ -63,14 +61,26 @@ impl LogFiles {
         self.disk().file_id(&self.path(name)).ok()?.changed_at
     }
 
-    /// Returns the offset of a segment's first batch, if that is intact and has another checksum
-    /// than `crc` (blocking). A corrupt one is left to the repair of its range.
-    fn find_other_first_batch(&self, base: Offset, crc: u32) -> Result<Option<Offset>, LogError> {
-        // A cached handle may refer to a replaced file.
+    /// Returns the checksum in a segment's first header, unless that cannot be read (blocking).
+    pub(crate) fn read_first_crc(&self, base: Offset) -> Option<u32> {
+        let (file, len) = self.open_uncached(base).ok()?;
+        let header = HeaderScan::new(file, len).read_at(0, base, base);
+        Some(header.ok()?.ok()?.crc)
+    }
+
+    /// Returns a segment's file and its length. A cached handle may refer to a replaced file.
+    fn open_uncached(&self, base: Offset) -> Result<(Arc<dyn File>, u64), LogError> {
         let path = self.path(&file_name(base, FileKind::Log));
         let reading = || format!("reading {}", path.display());
         let file = self.disk().open(&path, OpenMode::Read).context(reading)?;
         let len = file.len().context(reading)?;
+        Ok((file, len))
+    }
+
+    /// Returns the offset of a segment's first batch, if that is intact and has another checksum
+    /// than `crc` (blocking). A corrupt one is left to the repair of its range.
+    fn find_other_first_batch(&self, base: Offset, crc: u32) -> Result<Option<Offset>, LogError> {
+        let (file, len) = self.open_uncached(base)?;
         let header = HeaderScan::new(Arc::clone(&file), len).read_at(0, base, base)?;
         let other = header.ok().filter(|it| it.crc != crc);
         let is_intact = other.is_some()
@@ -106,15 +116,17 @@ impl PartitionLog {
         let base = segment.base;
         let may_change = base < self.cleaned_end() || self.corrupt_range_at(base).is_some();
         let crc = segment.first_crc.filter(|_| !may_change)?;
-        let next = self.segments.partition_point(|it| it.base <= base);
-        let sealed_at = self.segments.get(next).map(|it| it.created_at);
-        let millis = segment.last_append_time.max(sealed_at.unwrap_or_default());
         Some(FirstBatch {
             segment: base,
             crc,
-            known_at: UNIX_EPOCH + Duration::from_millis(millis.0.try_into().ok()?) + WRITE_DELAY,
+            known_at: UNIX_EPOCH + Duration::from_millis(segment.created_at.0.try_into().ok()?),
             checked_change: Arc::clone(&segment.checked_change),
         })
+    }
+
+    /// Returns whether a segment's file starts with another batch than the log knows (blocking).
+    pub(crate) fn is_replaced(&self, segment: &Segment) -> bool {
+        (self.first_batch_to_check(segment)).is_some_and(|it| it.is_replaced(&self.files))
     }
 
     pub(crate) fn first_batch_lines(&self) -> impl Iterator<Item = String> {
@@ -125,23 +137,24 @@ impl PartitionLog {
     /// Loads the checksums in `list`, and returns the segments that contradict them.
     pub(crate) fn load_first_batches(
         &mut self,
-        list: &SegmentList,
+        list: &mut SegmentList,
         restart: Restart,
         was_frozen: bool,
     ) -> Result<Vec<Offset>, LogError> {
         let (trusted_end, mut replaced) = (self.trusted_list_end(restart), Vec::new());
         let listed = list.lines().filter_map(parse_line);
-        for (base, crc) in listed.filter(|(base, _)| *base < trusted_end) {
-            match self.segment_at(base).filter(|(_, it)| it.size > 0) {
-                None => drop(self.missing_first_crcs.insert(base, crc)),
-                Some((_, segment))
-                    if (was_frozen || self.may_have_changed(segment, list))
-                        && self.has_other_first_batch(base, crc)? =>
-                {
-                    self.missing_first_crcs.insert(base, crc);
-                    replaced.push(base);
-                }
-                Some((index, _)) => self.segments[index].first_crc = Some(crc),
+        for (base, crc) in Vec::from_iter(listed.filter(|(base, _)| *base < trusted_end)) {
+            let Some((index, segment)) = self.segment_at(base).filter(|(_, it)| it.size > 0) else {
+                self.missing_first_crcs.insert(base, crc);
+                continue;
+            };
+            let needs_read = was_frozen || self.may_have_changed(segment, list);
+            list.predates_changes |= needs_read;
+            if needs_read && self.has_other_first_batch(base, crc)? {
+                self.missing_first_crcs.insert(base, crc);
+                replaced.push(base);
+            } else {
+                self.segments[index].first_crc = Some(crc);
             }
         }
         Ok(replaced)
@@ -200,18 +213,18 @@ impl PartitionLog {
     }
 
     /// Returns `false` if the file is known to be unchanged since the list and the last checkpoint,
-    /// so that a start need not read it. The time of the list is not enough: `chown` changes it.
-    fn may_have_changed(&self, segment: &Segment, list: &SegmentList) -> bool {
-        let changed_at = |name: &str| self.files.changed_at(name);
-        let listed_at = *list
-            .changed_at
-            .get_or_init(|| changed_at(SEGMENT_LIST_FILE));
+    /// so that a start need not read it. The time of the list is not enough: it may be a copy.
+    pub(crate) fn may_have_changed(&self, segment: &Segment, list: &SegmentList) -> bool {
+        let listed_at = *list.modified_at.get_or_init(|| {
+            let path = self.files.path(SEGMENT_LIST_FILE);
+            self.files.disk().file_id(&path).ok()?.modified_at
+        });
         let checkpointed_at = self.files.environment.checkpointed_at;
         list.size_of(segment.base) != Some(segment.size)
-            || changed_at(&file_name(segment.base, FileKind::Log))
-                .zip(listed_at)
-                .is_none_or(|(it, listed_at)| {
-                    it >= listed_at.min(checkpointed_at.unwrap_or(listed_at))
-                })
+            || (self
+                .files
+                .changed_at(&file_name(segment.base, FileKind::Log)))
+            .zip(listed_at)
+            .is_none_or(|(it, listed_at)| it >= listed_at.min(checkpointed_at.unwrap_or(listed_at)))
     }
 }

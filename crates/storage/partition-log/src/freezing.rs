@@ -120,12 +120,7 @@ impl PartitionLog {
         let is_unknown = match self.segment_at(base) {
             // The name of an empty segment may be the only record of the next offset.
             None => len > 0 || base > self.log_end,
-            Some((_, segment))
-                if (self.first_batch_to_check(segment))
-                    .is_some_and(|it| it.is_replaced(&self.files)) =>
-            {
-                true
-            }
+            Some((_, segment)) if self.is_replaced(segment) => true,
             Some((_, segment)) if len == segment.size || self.torn_segment == Some(base) => false,
             Some((index, _)) => {
                 let found = self.readable_batches_within(base, len, Offset::MAX)?;

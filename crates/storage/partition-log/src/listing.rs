@@ -6,6 +6,7 @@ use std::io::ErrorKind;
 use environment::Entry;
 use types::Offset;
 
+use crate::active_marker::ActiveMarker;
 use crate::error::{IoContext as _, LogError};
 use crate::log::PartitionLog;
 use crate::lost_segments::{find_deleted_segments, find_possibly_lost_segments};
@@ -69,6 +70,7 @@ impl PartitionLog {
             .any(|suffix| entry.name.ends_with(suffix))
                 && !entry.name.contains(".checkpoint")
                 && ![SEGMENT_LIST_FILE, INTACT_LIST_FILE].contains(&entry.name.as_str())
+                && ActiveMarker::parse(entry).is_none()
         };
         if !entries.iter().any(unfinished) {
             return Ok(Some(DirectoryListing {

@@ -214,8 +214,6 @@ impl PartitionLog {
             .filter(|it| !it.is_dir && !transient.iter().any(|suffix| it.name.ends_with(suffix)))
             .map(|it| (it.name, it.len))
             .collect();
-        // The switch creates it without a flush.
-        sizes.retain(|name, _| !name.starts_with(crate::active_marker::PREFIX));
         // The copy has had this file since it was created.
         sizes.remove(PARTITION_METADATA);
         Ok(sizes)

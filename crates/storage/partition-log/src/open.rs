@@ -126,6 +126,7 @@ impl PartitionLog {
         // Orphaned indexes and the segment list are the evidence of a lost segment, so change them
         // only after the loss is recorded.
         self.remove_orphans(orphans)?;
+        self.ensure_active_marker(&listing.entries)?;
         let list = self.save_segment_list()?;
         flush_list(list.filter(|_| !self.corrupt_ranges.is_empty()))?;
         for marker in [NEEDS_RECOVERY_MARKER, CHANGED_FILES_MARKER] {

@@ -221,25 +221,19 @@ impl PartitionLog {
             || !self.files.environment.is_imported && !self.files.is_metadata_log();
         let may_differ = is_adopted
             || is_anonymous && needs_id
-            || expected.has_other_replicas && self.has_other_files(listing, restart)?;
+            || expected.has_other_replicas && self.has_other_files(listing, restart);
         if may_differ && self.has_written_segment() {
             self.record_lost_files()?;
         }
-        self.load_active_marker(&listing.entries)?;
         self.ensure_owner_marker(&listing.entries)
     }
 
     /// Returns whether an operator has replaced files of the log. Even if they have the expected
     /// length, they may come from a clone or another partition, or lack the last seconds.
-    fn has_other_files(
-        &self,
-        listing: &DirectoryListing,
-        restart: Restart,
-    ) -> Result<bool, LogError> {
-        Ok(self.is_other_copy(&listing.entries)
+    fn has_other_files(&self, listing: &DirectoryListing, restart: Restart) -> bool {
+        self.is_other_copy(&listing.entries)
             || self.is_copy_from_other_directory(&listing.entries, restart)
             || listing.has(CHANGED_FILES_MARKER)
-            || self.has_other_active_segment(&listing.entries, restart)?)
     }
 
     /// Creates the marker unless it is among `entries`, and removes all others.

@@ -406,6 +406,8 @@ impl PartitionLog {
     fn invalidate_after_repair(&mut self, base: Offset, bytes: &Range<u64>) {
         self.position_cache.clear();
         self.open_transaction_cache.clear();
+        // The other replica may have compacted the first batch.
+        let _ = self.remove_active_marker_if(|it| (it, 0) == (base, bytes.start));
         let last = self.segments.last().map(|segment| segment.base);
         if let Some(segment) = self
             .segments

@@ -42,7 +42,7 @@ pub(crate) struct Segment {
     /// Max timestamp of the first batch, from which `segment.ms` counts. `None` until it is read.
     pub(crate) first_timestamp: Option<Timestamp>,
     /// Checksum of the first batch. `None` unless this run has indexed or scrubbed the batch, or
-    /// has found it in the segment list.
+    /// has found it in the segment list or the active marker.
     pub(crate) first_crc: Option<u32>,
     pub(crate) checked_change: CheckedChange,
     /// Largest timestamp in the segment. `None` until it is read.

@@ -17,6 +17,7 @@ use types::{Now, Offset};
 
 use self::file::ListedSizes;
 pub(crate) use self::file::SegmentList;
+use crate::active_marker::ActiveSegment;
 use crate::directory::{Restart, read_if_present};
 use crate::error::{IoContext as _, LogError, allow_shortage};
 use crate::expectation::ExpectedLog;
@@ -105,23 +106,27 @@ impl PartitionLog {
             false => SegmentList::default(),
         };
         let (replaced, cleaned_end) = (
-            self.load_first_batches(&list, restart, listing.has(CHANGED_FILES_MARKER))?,
+            self.load_first_batches(&mut list, restart, listing.has(CHANGED_FILES_MARKER))?,
             self.cleaned_end(),
         );
         let (compacted, mut foreign): (Vec<_>, Vec<_>) =
             replaced.into_iter().partition(|it| *it < cleaned_end);
         list.mark_as_older(compacted);
-        if expected.has_other_replicas
-            && let Some(active) = self.find_foreign_active_segment(&listing.entries, restart)?
-        {
-            // Neither the list nor the checkpoints need to know of its records.
-            self.record_lost_files()?;
-            foreign.push(active);
+        match self.load_active_marker(&listing.entries, &list, restart)? {
+            ActiveSegment::Foreign(base) => {
+                // Neither the list nor the checkpoints need to know of its records.
+                self.record_lost_files()?;
+                foreign.push(base);
+            }
+            ActiveSegment::Doubtful if expected.has_other_replicas => self.record_lost_files()?,
+            ActiveSegment::Doubtful | ActiveSegment::Own => {}
         }
         let foreign =
             self.discard_foreign_segments(foreign, &list, expected.stray_percent_max, now)?;
         list.mark_as_older(self.load_last_batches(&list));
         listing.listed = self.compare_with_list(&list, listing, restart)?;
+        // A new list saves the next start from reading those segments again.
+        self.replacement_count += u64::from(list.predates_changes);
         Ok(foreign)
     }
 
@@ -341,6 +346,8 @@ impl PartitionLog {
         if version == saved
             || is_trivial(version) && is_trivial(saved)
             || self.files.is_metadata_log()
+            // The next start would not read a segment that is older than the list.
+            || self.segments.last().is_some_and(|it| self.is_replaced(it))
         {
             return Ok(None);
         }

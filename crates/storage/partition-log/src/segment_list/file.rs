@@ -30,8 +30,10 @@ pub(crate) struct SegmentList {
     /// The lines after the version.
     text: String,
     pub(super) sizes: BTreeMap<Offset, ListedSizes>,
-    /// The time of the file's last status change, once that is read.
-    pub(crate) changed_at: OnceCell<Option<SystemTime>>,
+    /// When the file was written, once that is read.
+    pub(crate) modified_at: OnceCell<Option<SystemTime>>,
+    /// Whether the status of a segment may have changed since, as by `chown`.
+    pub(crate) predates_changes: bool,
 }
 
 impl SegmentList {
@@ -44,7 +46,7 @@ impl SegmentList {
         Self {
             sizes: parse_sizes(&text),
             text,
-            changed_at: OnceCell::new(),
+            ..Self::default()
         }
     }
 

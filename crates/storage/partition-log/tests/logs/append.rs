@@ -26,7 +26,7 @@ fn log_has_no_directory_before_first_append() {
         names,
         [
             "00000000000000000000.log",
-            &format!("active.0.{crc}"),
+            &format!("active.0.{crc}.deleted"),
             &format!(
                 "owner.AAAAAAAAAAAAAAAAAAASZw.0.{}.0.0",
                 fixture.directory().id()

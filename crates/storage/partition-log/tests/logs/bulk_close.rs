@@ -7,7 +7,7 @@ use types::{LeaderEpoch, Offset, ProducerId, Timestamp};
 use crate::support::{Fixture, Rng, fill_with_pairs, log_path, producer_batch, segment_path};
 
 fn small_log_files(fixture: &Fixture) -> [String; 5] {
-    let active = format!("active.0.{}", producer_batch(0, 9).header().crc);
+    let active = format!("active.0.{}.deleted", producer_batch(0, 9).header().crc);
     let owner = format!(
         "owner.AAAAAAAAAAAAAAAAAAASZw.0.{}.0.0",
         fixture.directory().id()

@@ -1,6 +1,7 @@
 //! Files of another partition were copied into a log.
 
 use std::sync::atomic::Ordering::Relaxed;
+use std::time::{Duration, UNIX_EPOCH};
 
 use environment::Disk as _;
 use partition_log::{ExpectedLog, LogError};
@@ -8,7 +9,9 @@ use types::{Offset, TopicId};
 
 use crate::missing_files::remove_files;
 use crate::support::scrubbing::{flushed_log, repair_all, scrub, segment_bases};
-use crate::support::{Fixture, log_path, open_as_kafka, partition, segment_path, small_config};
+use crate::support::{
+    Fixture, Rng, log_path, open_as_kafka, partition, segment_path, small_config,
+};
 
 /// Returns a log like [`flushed_log`], with other values of `len` bytes.
 fn other_log(len: usize) -> Fixture {
@@ -112,20 +115,63 @@ fn foreign_segment_is_not_deleted_if_nothing_may_be_set_aside() {
     assert!(fixture.disk.exists(&segment_path(0, "log")));
 }
 
+/// Returns a log whose segments have the same sizes for any `letter`.
+fn uniform_log(letter: &str, batches: usize) -> Fixture {
+    let mut fixture = Fixture::new(small_config());
+    (0..batches).for_each(|_| _ = fixture.append(0, &[&letter.repeat(40)]));
+    fixture
+}
+
+#[test]
+fn foreign_active_segment_is_set_aside_although_checkpoints_follow_the_copy() {
+    for (batches, is_imported) in [(1, false), (1, true), (40, false), (40, true)] {
+        let fixture = &mut uniform_log("x", batches);
+        if is_imported {
+            fixture.close_clean();
+            open_as_kafka(&fixture.disk);
+            fixture.open();
+        }
+        let active = *segment_bases(fixture).last().unwrap();
+        copy_segment(&uniform_log("y", batches), fixture, active);
+        fixture.close_clean();
+        fixture.disk.created_at = Some(UNIX_EPOCH + Duration::from_secs(1 << 40));
+        open_with_strays(fixture).unwrap();
+        let is_set_aside = fixture.recovery.foreign_segments.is_some();
+        assert!(is_set_aside, "{batches} {is_imported}");
+    }
+}
+
+#[test]
+fn flushed_active_segment_is_recognized_after_a_machine_crash() {
+    let fixture = &mut uniform_log("x", 1);
+    fixture.restart_clean();
+    fixture.crash_machine(&mut Rng::new(1));
+    copy_segment(&uniform_log("y", 3), fixture, 0);
+    open_with_strays(fixture).unwrap();
+    assert!(fixture.recovery.foreign_segments.is_some());
+}
+
+#[test]
+fn active_segment_that_kafka_has_rewritten_is_not_foreign() {
+    let fixture = &mut uniform_log("x", 1);
+    fixture.close_clean();
+    open_as_kafka(&fixture.disk);
+    copy_segment(&uniform_log("y", 1), fixture, 0);
+    open_with_strays(fixture).unwrap();
+    assert!(!fixture.log().has_lost_files());
+}
+
 #[test]
 fn periodic_check_finds_a_foreign_segment_of_the_same_size() {
-    let [intact, other] = ["x", "y"].map(|value| {
-        move || {
-            let mut fixture = Fixture::new(small_config());
-            (0..40).for_each(|_| _ = fixture.append(0, &[&value.repeat(40)]));
-            fixture
+    let bases = segment_bases(&uniform_log("x", 40));
+    let active = *bases.last().unwrap();
+    for (base, is_restarted) in [(bases[0], false), (active, false), (active, true)] {
+        let fixture = &mut uniform_log("x", 40);
+        if is_restarted {
+            fixture.restart_clean();
         }
-    });
-    let bases = segment_bases(&intact());
-    for base in [bases[0], *bases.last().unwrap()] {
-        let fixture = &mut intact();
         assert!(!fixture.log().segment_check(..).finds_loss().unwrap());
-        copy_segment(&other(), fixture, base);
+        copy_segment(&uniform_log("y", 40), fixture, base);
         assert!(fixture.log().segment_check(..).finds_loss().unwrap());
         let now = fixture.now;
         let result = fixture.log().isolate_missing_files(now);
@@ -210,12 +256,34 @@ fn scrub_lists_the_first_batches_of_an_imported_log() {
 fn foreign_segment_is_noticed_although_the_list_has_changed_later() {
     let fixture = &mut flushed_log(40);
     fixture.close_clean();
-    fixture.disk.created_at = Some(std::time::UNIX_EPOCH);
+    fixture.disk.created_at = Some(UNIX_EPOCH);
     copy_segment(&other_log(60), fixture, 0);
     let list = log_path().join("segment-list.deleted");
     fixture.disk.set_content(&list, fixture.disk.content(&list));
     open_with_strays(fixture).unwrap();
     assert!(fixture.recovery.foreign_segments.is_some());
+}
+
+#[test]
+fn foreign_segment_is_noticed_after_chown_and_a_checkpoint() {
+    let fixture = &mut uniform_log("x", 40);
+    fixture.close_clean();
+    copy_segment(&uniform_log("y", 40), fixture, 0);
+    (fixture.disk).change_owner(&log_path().join("segment-list.deleted"));
+    fixture.disk.created_at = Some(UNIX_EPOCH + Duration::from_secs(1 << 40));
+    open_with_strays(fixture).unwrap();
+    assert!(fixture.recovery.foreign_segments.is_some());
+}
+
+#[test]
+fn only_the_first_start_after_chown_reads_a_segment() {
+    let fixture = &mut flushed_log(40);
+    fixture.close_clean();
+    fixture.disk.change_owner(&segment_path(0, "log"));
+    fixture.open();
+    let list = log_path().join("segment-list.deleted");
+    let [segment, list] = [segment_path(0, "log"), list].map(|it| fixture.disk.file_id(&it));
+    assert!(segment.unwrap().changed_at < list.unwrap().modified_at);
 }
 
 #[test]
@@ -231,7 +299,7 @@ fn list_of_another_partition_is_ignored() {
     fixture
         .disk
         .set_content(&path, format!("{crc}\n{list}").into());
-    fixture.disk.created_at = Some(std::time::UNIX_EPOCH);
+    fixture.disk.created_at = Some(UNIX_EPOCH);
     fixture.open();
     assert_eq!(fixture.values(), values);
 }

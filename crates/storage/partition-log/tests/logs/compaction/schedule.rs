@@ -69,3 +69,31 @@ fn future_timestamp_does_not_prevent_compaction() {
     fixture.run_cleaning(i64::MAX, &OPTIONS).unwrap().unwrap();
     assert_eq!(fixture.records().into_keys().collect::<Vec<_>>(), [1, 2]);
 }
+
+#[test]
+fn kill_while_a_quiet_log_is_cleaned_keeps_its_segment() {
+    for changes in 0.. {
+        let mut fixture = CompactionFixture::new(LogConfig {
+            max_compaction_lag_ms: Some(Duration::from_secs(1)),
+            ..config()
+        });
+        let value = |it: &str| (Some(1), Some(it.to_owned()));
+        fixture.append(&[value("old"), value("new")]);
+        fixture.advance_time(Duration::from_secs(2));
+        let now = fixture.now;
+        fixture.log().roll_if_overdue(now).unwrap();
+        fixture.flush();
+        fixture.disk.crash_after(changes);
+        let outcome = fixture.run_cleaning(i64::MAX, &OPTIONS);
+        fixture.disk.crash_after(u64::MAX);
+        (fixture.log, fixture.directory) = (None, None);
+        fixture.disk.disk.crash_process();
+        fixture.open();
+        assert!(!fixture.log().has_lost_files(), "after {changes} changes");
+        assert_eq!(fixture.records().into_values().last(), Some(value("new")));
+        if let Ok(cleaned) = outcome {
+            assert!(cleaned.is_some());
+            break;
+        }
+    }
+}

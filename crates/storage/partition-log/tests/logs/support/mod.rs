@@ -65,7 +65,11 @@ pub const ROOT: &str = "/data/logs";
 
 /// Removes the files that Kafka removes when it opens the log.
 pub fn open_as_kafka(disk: &MemoryDisk) {
-    let _ = disk.remove_file(&log_path().join("segment-list.deleted"));
+    for name in disk.file_names(&log_path()) {
+        if name.ends_with(".deleted") {
+            disk.remove_file(&log_path().join(name)).unwrap();
+        }
+    }
     let _ = disk.remove_file(&segment_path(i64::MAX, "txnindex"));
 }
 
