@@ -176,13 +176,15 @@ const TRANSACTION_HISTORY: &str = "  Markers []StoredMarker 1+ tag=18519@1+
     Offset int64 1+
     FirstOffset int64 1+
     FirstEpoch int32 1+
+    LateProducerId int64 1+ tag=0@1+ default=-1
+    LateCommitted bool 1+ tag=1@1+
   BranchEpoch int32 1+ tag=18520@1+ default=0
   ReconciledEpoch int32 1+ tag=18521@1+ default=0
   RecoveredProducerId int64 1+ tag=18522@1+ default=-1
   RecoveredEpochs []int16 1+ tag=18523@1+
-  LateMarkers []StoredLateMarker 1+ tag=18524@1+
+  LateMarkers []StoredLateMarkers 1+ tag=18524@1+
     Topic string 1+
-    PartitionIndex int32 1+
+    Partitions []int32 1+
     ProducerId int64 1+
     ProducerEpoch int16 1+
     Committed bool 1+

@@ -345,9 +345,9 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         &[Mutant {
             name: "lost state: a hanging transaction ignores recovered commits",
             edits: &[edit(
-                "broker/broker/src/transactions/hanging/verdict.rs",
-                "if self.committed.contains",
-                "if !MUTATED && self.committed.contains",
+                "broker/broker/src/transactions/hanging/mod.rs",
+                "lookup.committed.contains(&key)",
+                "lookup.committed.contains(&key) && !MUTATED",
             )],
         }],
         Finder::Test {

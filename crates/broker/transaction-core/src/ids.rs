@@ -47,7 +47,7 @@ impl fmt::Debug for TransactionalId {
 }
 
 /// A producer ID and epoch. A newer epoch fences all older ones.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct Producer {
     pub id: ProducerId,
     pub epoch: ProducerEpoch,

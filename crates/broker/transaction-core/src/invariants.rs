@@ -14,6 +14,7 @@ use crate::{State, Transaction, TransactionRecord};
 pub(crate) fn assert_transition(previous: Option<&Transaction>, record: &TransactionRecord) {
     let next = record.value.as_deref();
     let is_valid = match (previous, next) {
+        (Some(previous), Some(next)) if only_drops_late_markers(previous, next) => true,
         (Some(previous), Some(next)) => {
             is_valid_state_change(previous.state, next.state)
                 && is_valid_producer_change(previous, next)
@@ -42,6 +43,14 @@ pub(crate) fn is_reconciliation(previous: &Transaction, next: &Transaction) -> b
         && new.id == old.id
         && (new.epoch > old.epoch
             || new.epoch == old.epoch && next.partitions.is_superset(&previous.partitions))
+}
+
+fn only_drops_late_markers(previous: &Transaction, next: &Transaction) -> bool {
+    let unchanged = || Transaction {
+        late_markers: next.late_markers.clone(),
+        ..previous.clone()
+    };
+    next.late_markers.len() < previous.late_markers.len() && *next == unchanged()
 }
 
 /// Checks a state transition. Only an open transaction can be committed, and a prepared outcome

@@ -30,7 +30,7 @@ mod tests;
 
 pub use ending::{CompletionBacklog, Marker, MarkerOutcome, MarkerResult};
 pub use ids::{Producer, ProducerIds, TransactionVersion, TransactionalId};
-pub use late_markers::{Decision, LateMarkers};
+pub use late_markers::{Decision, LateMarkers, WrittenLateMarker};
 pub use outcomes::{LogPosition, WrittenMarker};
 pub use requests::{AddPartitions, EndTransaction, InitProducer, VerifyPartitions};
 pub use responses::{TransactionError, TransactionSuccess};

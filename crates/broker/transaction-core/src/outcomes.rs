@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 
 use types::{LeaderEpoch, Offset, PartitionIndex, ProducerEpoch, ProducerId, Timestamp, TopicId};
 
-use crate::{Producer, State, Transaction};
+use crate::{Producer, State, Transaction, WrittenLateMarker};
 
 /// The number of runs that are kept for each producer and partition.
 const RUNS_MAX: usize = 16;
@@ -89,8 +89,17 @@ impl Outcomes {
             true => transaction.previous_producer_id,
             false => transaction.producer.id,
         };
+        self.insert((producer_id, is_commit), marker, transaction.updated_at);
+    }
+
+    fn insert(
+        &mut self,
+        (producer_id, is_commit): (ProducerId, bool),
+        marker: &WrittenMarker,
+        now: Timestamp,
+    ) {
         let markers = self.producers.entry(producer_id).or_default();
-        markers.updated_at = transaction.updated_at;
+        markers.updated_at = now;
         let runs = markers.runs.entry(marker.partition).or_default();
         self.partition_count += usize::from(runs.is_empty());
         let last = marker.position;
@@ -129,6 +138,32 @@ impl Outcomes {
             let own = self.producers.entry(current.producer.id).or_default();
             own.complete_from.get_or_insert(current.producer.epoch);
             own.updated_at = current.updated_at;
+        }
+    }
+
+    /// Applies the late markers that a record has `written`. If it drops one without its position,
+    /// the producer's runs would have a gap.
+    pub(crate) fn replay_late_markers(
+        &mut self,
+        previous: Option<&Transaction>,
+        current: &Transaction,
+        written: &[WrittenLateMarker],
+    ) {
+        let decided = previous
+            .into_iter()
+            .flat_map(|it| it.decided_late_markers());
+        let dropped = Vec::from_iter(decided.filter(|(partition, decision)| {
+            current.late_markers.get(partition) != Some(&Some(*decision))
+        }));
+        if dropped.len() > written.len() {
+            dropped.iter().for_each(|it| self.remove(it.1.producer.id));
+        }
+        for it in written {
+            self.insert(
+                (it.producer_id, it.is_commit),
+                &it.marker,
+                current.updated_at,
+            );
         }
     }
 

@@ -8,7 +8,7 @@ use types::{EpochSet, LeaderEpoch, ProducerEpoch, ProducerId, Timestamp, TopicPa
 
 use crate::{
     Decision, InitProducer, LateMarkers, Producer, RecoveredCommits, State, TransactionError,
-    TransactionVersion, TransactionalId, WrittenMarker,
+    TransactionVersion, TransactionalId, WrittenLateMarker, WrittenMarker,
 };
 
 /// The metadata of one transactional ID.
@@ -50,6 +50,8 @@ pub struct TransactionRecord {
     pub version: TransactionVersion,
     /// The markers of the transaction that this record completes.
     pub markers: Vec<WrittenMarker>,
+    /// The late markers that were written since the previous record.
+    pub late_markers: Vec<WrittenLateMarker>,
 }
 
 /// Timeout value that disables the timeout. Kafka reserves it for two-phase commit.
@@ -267,16 +269,19 @@ impl Transaction {
             .chain(late.map(|it| it.producer.id))
     }
 
-    /// Like [`Self::outcome`], but the late marker of a partition takes precedence.
+    /// Like [`Self::outcome`], but a partition's late marker for that epoch takes precedence.
     #[must_use]
     pub fn outcome_in(&self, partition: Option<&TopicPartition>, open: Producer) -> Option<bool> {
         match partition.and_then(|it| self.late_markers.get(it)) {
-            Some(Some(it)) if it.producer.id == open.id && it.producer.epoch >= open.epoch => {
-                Some(it.is_commit)
-            }
+            Some(Some(it)) if it.ends(open) => Some(it.is_commit),
             Some(None) if open == self.producer => None,
             _ => self.outcome(open),
         }
+    }
+
+    pub(crate) fn decided_late_markers(&self) -> impl Iterator<Item = (&TopicPartition, Decision)> {
+        let all = self.late_markers.iter();
+        all.filter_map(|(partition, decision)| Some((partition, (*decision)?)))
     }
 
     /// Returns the partitions of the transaction, including those that it may have forgotten.

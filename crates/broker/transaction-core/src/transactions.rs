@@ -399,6 +399,7 @@ impl Transactions {
                 .get(id)
                 .cloned()
                 .unwrap_or_default(),
+            late_markers: self.late.written(id),
         }
     }
 }
@@ -424,6 +425,7 @@ impl Shard for Transactions {
             self.ongoing.remove(&record.id);
         }
         let previous = self.by_id.insert(record.id.clone(), Arc::clone(value));
+        (self.outcomes).replay_late_markers(previous.as_deref(), value, &record.late_markers);
         if value.state.has_ended() || value.state == State::Empty {
             self.completions.written.remove(&record.id);
             self.outcomes
@@ -453,7 +455,7 @@ impl Shard for Transactions {
         self.queue_markers(all.iter(), step);
         for (id, transaction) in &self.by_id {
             if !self.needs_reconciliation(transaction) {
-                self.late.update(id, transaction, now);
+                self.late.update((id, transaction), &[], now);
             }
         }
     }
@@ -499,7 +501,8 @@ impl Shard for Transactions {
             if let Some(value) = &record.value
                 && !self.needs_reconciliation(value)
             {
-                self.late.update(&record.id, value, step.now.instant);
+                let now = step.now.instant;
+                (self.late).update((&record.id, value), &record.late_markers, now);
             }
             if state(record).is_some_and(State::has_ended) {
                 self.resume_parked(&record.id, step);

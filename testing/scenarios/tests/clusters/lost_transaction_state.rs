@@ -186,7 +186,6 @@ fn commit_reaches_forgotten_partition_that_outlasts_the_lookup_offline() {
         producer.send(fixture, TOPICS[0]);
         assert_eq!(producer.end(fixture, TxnResult::Commit), 0);
         if when == Return::Unreachable {
-            // After its start, the leader must not be in doubt of the transaction.
             let [from, to] = [COORDINATOR, TOPICS[1].1].map(|it| fixture.cluster.process(it));
             fixture.cluster.simulation.block_connections(from, to);
             fixture.start_nodes();

@@ -16,6 +16,7 @@ pub(crate) mod markers;
 pub(crate) mod producer_ids;
 pub(crate) mod producer_lookups;
 pub(crate) mod storage;
+mod stored_markers;
 pub(crate) mod txn_offset_commit;
 pub(crate) mod verification;
 pub(crate) mod write_txn_markers;

@@ -9,21 +9,22 @@ use metadata::internal_topics::TRANSACTION_STATE;
 use metadata::{Delta, Image, PartitionRegistration};
 use protocol::Message;
 use protocol::records::transaction::transaction_log::{
-    PartitionsSchema, StoredLateMarker, StoredMarker, TransactionLogKey, TransactionLogValue,
+    PartitionsSchema, TransactionLogKey, TransactionLogValue,
 };
 use protocol::records::{CoordinatorKey, encode_key, encode_value, read_value};
 use records::Compression;
 use replicas::runtime::shared::Shared;
 use settings::BrokerConfig;
 use transaction_core::{
-    Decision, LogPosition, LossEpochs, Producer, ProducerIds, RecoveredCommits, State, Transaction,
-    TransactionRecord, TransactionSettings, TransactionVersion, Transactions, WrittenMarker,
+    LossEpochs, Producer, ProducerIds, RecoveredCommits, State, Transaction, TransactionRecord,
+    TransactionSettings, TransactionVersion, Transactions,
 };
 use types::{
-    EpochSet, LeaderEpoch, Offset, PartitionIndex, ProducerEpoch, ProducerId, Timestamp, TopicName,
+    EpochSet, LeaderEpoch, PartitionIndex, ProducerEpoch, ProducerId, Timestamp, TopicName,
     TopicPartition,
 };
 
+use super::stored_markers::{decode_late, decode_written, encode_late, encode_written};
 use crate::coordinator::{StorageConfig, StoredShard};
 
 /// Maximum time that a response waits for its record to be committed.
@@ -60,7 +61,7 @@ impl StoredShard for Transactions {
         })?;
         let has_tags = record.version >= TransactionVersion::TAGGED_FIELDS;
         let value = record.value.as_ref();
-        let value = value.map(|value| encode_log_value(value, &record.markers, has_tags));
+        let value = value.map(|value| encode_log_value(value, record, has_tags));
         Ok((key, value.transpose()?))
     }
 
@@ -71,11 +72,7 @@ impl StoredShard for Transactions {
         }
         let key = TransactionLogKey::decode(&mut reader, 0)?;
         let value = value.map(decode_log_value).transpose()?;
-        let markers = value
-            .iter()
-            .flat_map(|it| &it.markers)
-            .map(decode_marker)
-            .collect();
+        let (markers, late_markers) = decode_written(value.iter().flat_map(|it| &it.markers));
         let value = match value.map(decode_transaction) {
             Some(None) => return Ok(None),
             value => value.flatten(),
@@ -83,6 +80,7 @@ impl StoredShard for Transactions {
         Ok(Some(TransactionRecord {
             id: (&*key.transactional_id).into(),
             markers,
+            late_markers,
             value: value.map(Arc::new),
             version: TransactionVersion::INITIAL,
         }))
@@ -124,17 +122,17 @@ impl StoredShard for Transactions {
 /// Version 0 has no tagged fields, so Highwater's follow it as a second value, which Kafka ignores.
 fn encode_log_value(
     transaction: &Transaction,
-    markers: &[WrittenMarker],
+    record: &TransactionRecord,
     has_tags: bool,
 ) -> Result<Bytes, EncodeError> {
     let recovered = transaction.recovered_commits.as_deref();
     let with_own_fields = |base| TransactionLogValue {
-        markers: markers.iter().map(encode_marker).collect(),
+        markers: encode_written(record),
         branch_epoch: transaction.branch_epoch.0,
         reconciled_epoch: transaction.reconciled_epoch.0,
         recovered_producer_id: recovered.map_or(ProducerId::NONE, |it| it.producer_id).0,
         recovered_epochs: recovered.map_or_else(Vec::new, |it| it.epochs.bounds().to_vec()),
-        late_markers: Vec::from_iter(transaction.late_markers.iter().map(encode_late_marker)),
+        late_markers: encode_late(&transaction.late_markers),
         ..base
     };
     let value = to_log_value(transaction, has_tags);
@@ -200,64 +198,6 @@ fn to_log_value(transaction: &Transaction, has_tags: bool) -> TransactionLogValu
     }
 }
 
-fn encode_marker(marker: &WrittenMarker) -> StoredMarker {
-    StoredMarker {
-        topic_id: marker.partition.0,
-        partition_index: marker.partition.1.0,
-        leader_epoch: marker.position.leader_epoch.0,
-        offset: marker.position.offset.0,
-        first_offset: marker.first.offset.0,
-        first_epoch: marker.first.leader_epoch.0,
-    }
-}
-
-fn decode_marker(marker: &StoredMarker) -> WrittenMarker {
-    WrittenMarker {
-        partition: (marker.topic_id, PartitionIndex(marker.partition_index)),
-        position: LogPosition {
-            leader_epoch: LeaderEpoch(marker.leader_epoch),
-            offset: Offset(marker.offset),
-        },
-        first: LogPosition {
-            leader_epoch: LeaderEpoch(marker.first_epoch),
-            offset: Offset(marker.first_offset),
-        },
-    }
-}
-
-fn encode_late_marker(
-    (partition, decision): (&TopicPartition, &Option<Decision>),
-) -> StoredLateMarker {
-    let producer = decision.map_or(Producer::NONE, |it| it.producer);
-    StoredLateMarker {
-        topic: Text::from(partition.topic.as_str()),
-        partition_index: partition.partition.0,
-        producer_id: producer.id.0,
-        producer_epoch: producer.epoch.0,
-        committed: decision.is_some_and(|it| it.is_commit),
-        transaction_version: decision.map_or(0, |it| it.version.0),
-    }
-}
-
-fn decode_late_marker(marker: &StoredLateMarker) -> (TopicPartition, Option<Decision>) {
-    let partition = TopicPartition {
-        topic: TopicName::trusted(&marker.topic),
-        partition: PartitionIndex(marker.partition_index),
-    };
-    let decision = Decision {
-        producer: Producer {
-            id: ProducerId(marker.producer_id),
-            epoch: ProducerEpoch(marker.producer_epoch),
-        },
-        is_commit: marker.committed,
-        version: TransactionVersion(marker.transaction_version),
-    };
-    (
-        partition,
-        Some(decision).filter(|it| it.producer != Producer::NONE),
-    )
-}
-
 /// Converts a stored value. Returns `None` if its state code is unknown.
 fn decode_transaction(value: TransactionLogValue) -> Option<Transaction> {
     let topics = value.transaction_partitions.into_iter().flatten();
@@ -283,7 +223,7 @@ fn decode_transaction(value: TransactionLogValue) -> Option<Transaction> {
             ProducerId(value.recovered_producer_id),
             EpochSet::from_bounds(&value.recovered_epochs),
         ),
-        late_markers: value.late_markers.iter().map(decode_late_marker).collect(),
+        late_markers: decode_late(&value.late_markers),
         timeout_ms: value.transaction_timeout_ms,
         state: State::from_code(value.transaction_status)?,
         partitions: partitions.collect(),
@@ -295,6 +235,8 @@ fn decode_transaction(value: TransactionLogValue) -> Option<Transaction> {
 
 #[cfg(test)]
 mod tests {
+    use transaction_core::{Decision, LogPosition, WrittenLateMarker, WrittenMarker};
+
     use super::*;
 
     fn ongoing_transaction() -> Transaction {
@@ -324,6 +266,7 @@ mod tests {
             late_markers: [
                 (partition("c", 0), None),
                 (partition("c", 1), Some(decision)),
+                (partition("c", 2), Some(decision)),
             ]
             .into(),
             last_epoch: ProducerEpoch::NONE,
@@ -340,17 +283,33 @@ mod tests {
 
     #[test]
     fn transaction_records_round_trip() {
+        let position = LogPosition {
+            leader_epoch: LeaderEpoch(3),
+            offset: types::Offset(8),
+        };
+        let marker = WrittenMarker {
+            partition: (types::TopicId::from_u128(5), PartitionIndex(1)),
+            position,
+            first: position,
+        };
+        let late = WrittenLateMarker {
+            producer_id: ProducerId(0),
+            is_commit: true,
+            marker,
+        };
         for value in [Some(ongoing_transaction()), None] {
             let record = TransactionRecord {
                 id: "t".into(),
-                markers: Vec::new(),
+                markers: Vec::from_iter(value.as_ref().map(|_| marker)),
+                late_markers: Vec::from_iter(value.as_ref().map(|_| late)),
                 value: value.map(Arc::new),
                 version: TransactionVersion::EPOCH_BUMP,
             };
             let (key, value) = Transactions::encode(&record).expect("encodes");
             let read = Transactions::decode(key, value).expect("decodes");
             let read = read.expect("known");
-            assert_eq!((read.id, read.value), (record.id, record.value));
+            let version = record.version;
+            assert_eq!(TransactionRecord { version, ..read }, record);
         }
     }
 
@@ -359,6 +318,7 @@ mod tests {
         let record = TransactionRecord {
             id: "t".into(),
             markers: Vec::new(),
+            late_markers: Vec::new(),
             value: Some(Arc::new(ongoing_transaction())),
             version: TransactionVersion::INITIAL,
         };

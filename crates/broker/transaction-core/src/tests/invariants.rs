@@ -15,6 +15,7 @@ fn write_after_ongoing(change: impl FnOnce(&mut Option<Transaction>)) {
     change(&mut value);
     let record = TransactionRecord {
         markers: Vec::new(),
+        late_markers: Vec::new(),
         id: TRANSACTIONAL_ID.into(),
         value: value.map(Arc::new),
         version: simulation.version,

@@ -2,13 +2,15 @@
 
 use std::time::Duration;
 
-use types::{EpochSet, LeaderEpoch, ProducerEpoch, Timestamp, TopicId};
+use types::{EpochSet, LeaderEpoch, Offset, PartitionIndex, ProducerEpoch, Timestamp, TopicId};
 
 use super::simulation::{Simulation, partition, producer};
 use crate::Coverage::{self, Complete, Denied, Pending};
-use crate::MarkerOutcome;
 use crate::TransactionError::{ConcurrentTransactions, ProducerFenced};
-use crate::{Producer, ProducerReport, ProducerReports, State, TransactionVersion};
+use crate::{
+    LogPosition, MarkerOutcome, MarkerResult, Producer, ProducerReport, ProducerReports, State,
+    TransactionVersion, WrittenMarker,
+};
 
 /// Opens a transaction in partition 0, which leaves two records.
 fn begin(version: TransactionVersion) -> (Simulation, Producer) {
@@ -303,6 +305,7 @@ fn offline_partition_shares_the_outcome_of_an_open_transaction() {
         if kept_records == 1 {
             assert_eq!(simulation.add_partition(running, 0), Err(ProducerFenced));
         } else {
+            simulation.writes_markers = false;
             assert!(simulation.end_transaction(running, true).is_ok());
             let own = simulation.markers.remove(0);
             assert_eq!(own.partitions, [partition("t", 0)]);
@@ -316,11 +319,14 @@ fn offline_partition_shares_the_outcome_of_an_open_transaction() {
                 simulation.markers.clear();
                 simulation.advance(Duration::from_secs(1));
                 let late = simulation.markers.remove(0);
-                assert!(late.is_commit && late.partitions == [partition("t", 9)]);
+                assert!(
+                    late.is_commit
+                        && late.partitions == [partition("t", 9), partition("unused", 9)]
+                );
                 simulation.report_marker(&late, outcome);
             }
-            assert!(simulation.add_partition(running, 9).is_ok());
             assert!(simulation.transaction().late_markers.is_empty());
+            assert!(simulation.add_partition(running, 9).is_ok());
         }
     }
 }
@@ -340,13 +346,17 @@ fn lost_decision_is_noticed_although_the_clocks_are_behind() {
     assert_eq!(simulation.add_partition(running, 0), Err(ProducerFenced));
 }
 
+fn reconcile_after_timeout(simulation: &mut Simulation, coverage: &Coverage) {
+    elect_uncleanly(simulation, 2);
+    look_up(simulation, &[], coverage.clone());
+    simulation.advance(Duration::from_secs(30));
+    look_up(simulation, &[], coverage.clone());
+}
+
 /// Reconciles an open transaction while `t-9` is offline, and then commits it.
 fn commit_without_offline_partition(version: TransactionVersion) -> (Simulation, Producer) {
     let (mut simulation, running) = begin(version);
-    elect_uncleanly(&mut simulation, 2);
-    look_up(&mut simulation, &[], offline());
-    simulation.advance(Duration::from_secs(30));
-    look_up(&mut simulation, &[], offline());
+    reconcile_after_timeout(&mut simulation, &offline());
     let possible = simulation.transaction().possible_partitions();
     assert!(possible.contains(&partition("t", 9)));
     assert!(simulation.end_transaction(running, true).is_ok());
@@ -363,6 +373,14 @@ fn late_marker_decides_a_transaction_in_doubt() {
     let late = partition("t", 9);
     let outcome = simulation.transaction().outcome_in(Some(&late), first);
     assert_eq!(outcome, Some(true));
+    for (distance, expected) in [(-1, Some(false)), (1, None)] {
+        let epoch = ProducerEpoch(first.epoch.0 + distance);
+        let other = Producer { epoch, ..first };
+        assert_eq!(
+            simulation.transaction().outcome_in(Some(&late), other),
+            expected
+        );
+    }
 }
 
 #[test]
@@ -384,7 +402,61 @@ fn late_marker_is_repeated_after_a_loss_only_if_it_was_not_written() {
         };
         look_up(&mut simulation, &[report], Complete);
         simulation.advance(Duration::from_secs(1));
-        let outcomes = Vec::from_iter(simulation.markers.iter().map(|it| it.is_commit));
-        assert_eq!(outcomes, [!is_written]);
+        let own = simulation.markers.iter();
+        let own = own.filter(|it| it.partitions.contains(&partition("t", 9)));
+        assert_eq!(Vec::from_iter(own.map(|it| it.is_commit)), [!is_written]);
+    }
+}
+
+#[test]
+fn written_late_marker_decides_a_transaction_in_doubt() {
+    let at = |offset| LogPosition {
+        leader_epoch: LeaderEpoch(0),
+        offset: Offset(offset),
+    };
+    let key = (TopicId::from_u128(1), PartitionIndex(9));
+    let report = |simulation: &mut Simulation, offset: Option<i64>| {
+        let marker = simulation.markers.remove(0);
+        let outcomes = marker.partitions.iter().cloned();
+        let written = (1..=marker.partitions.len() as u128).filter_map(|id| {
+            Some(WrittenMarker {
+                partition: (TopicId::from_u128(id), key.1),
+                position: at(offset?),
+                first: at(offset? - 1),
+            })
+        });
+        let result = MarkerResult {
+            id: marker.id,
+            producer: marker.producer,
+            is_late: marker.is_late,
+            outcomes: outcomes.map(|it| (it, MarkerOutcome::Written)).collect(),
+            written: written.collect(),
+        };
+        simulation.run(|shard, step| shard.on_marker_results(&[result], step));
+    };
+    for (is_commit, late_offset) in [(false, Some(1)), (true, Some(1)), (false, None)] {
+        let (mut simulation, running) = begin(TransactionVersion::INITIAL);
+        simulation.writes_markers = false;
+        reconcile_after_timeout(&mut simulation, &offline());
+        assert!(simulation.end_transaction(running, is_commit).is_ok());
+        report(&mut simulation, Some(-5));
+        simulation.advance(Duration::from_secs(1));
+        report(&mut simulation, late_offset);
+        assert!(simulation.add_partition(running, 9).is_ok());
+        assert!(simulation.end_transaction(running, !is_commit).is_ok());
+        report(&mut simulation, Some(3));
+        simulation.fail_over();
+        simulation.run(|shard, _| assert_eq!(shard.outcome(running, key, at(0)), Some(is_commit)));
+    }
+}
+
+#[test]
+fn too_many_offline_partitions_fence_an_open_transaction() {
+    for count in [1000, 1001] {
+        let (mut simulation, running) = begin(TransactionVersion::INITIAL);
+        let pending = (0..count).map(|it| (TopicId::from_u128(2), partition("unused", it)));
+        reconcile_after_timeout(&mut simulation, &Pending(pending.collect()));
+        let ended = simulation.end_transaction(running, true);
+        assert_eq!(ended.err(), (count > 1000).then_some(ProducerFenced));
     }
 }

@@ -1,5 +1,7 @@
 //! Completes a transaction once its markers are written.
 
+use std::collections::BTreeSet;
+
 use coordinator_core::Step;
 
 use super::Transactions;
@@ -9,10 +11,11 @@ impl Transactions {
     /// Applies marker results and completes the transactions whose markers are all written.
     pub fn on_marker_results(&mut self, results: &[MarkerResult], step: &mut Step<'_, Self>) {
         let now = step.now.instant;
-        let mut complete = Vec::new();
+        let (mut complete, mut late) = (Vec::new(), BTreeSet::new());
         for result in results {
             if result.is_late {
                 self.late.apply_result(result, now);
+                late.insert(&result.id);
             } else if let Some(prepared) = self.by_id.get(&result.id)
                 && self.completions.awaits(result)
             {
@@ -29,6 +32,24 @@ impl Transactions {
             }
         }
         self.complete_transactions(complete.iter(), step);
+        self.record_late_markers(late.into_iter(), step);
+    }
+
+    /// Records the late markers that are written. A coordinator that has lost that would send them
+    /// again, and end a later transaction. An ending transaction gets a record anyway.
+    fn record_late_markers<'a>(
+        &self,
+        ids: impl Iterator<Item = &'a TransactionalId>,
+        step: &mut Step<'_, Self>,
+    ) {
+        for id in ids {
+            if let Some(stored) = self.by_id.get(id).filter(|it| !it.state.is_ending()) {
+                let record = self.build_record(id, Some((**stored).clone()));
+                if record.value.as_ref() != Some(stored) {
+                    step.append(vec![record]);
+                }
+            }
+        }
     }
 
     pub(super) fn complete_transactions<'a>(

@@ -17,6 +17,7 @@ use types::{
 };
 
 use super::{RECORDS_PER_BATCH_MAX, Transactions};
+use crate::late_markers::LATE_MARKERS_MAX;
 use crate::{
     Producer, State, Transaction, TransactionError, TransactionRecord, TransactionVersion,
     TransactionalId,
@@ -265,7 +266,11 @@ impl Transactions {
         let mut next = with_open_partitions(stored, epoch..=epoch, reports, now);
         let is_open = next.state == State::Ongoing;
         let is_complete = *coverage == Coverage::Complete;
-        let pending = self.pending_partitions_of(stored, reports, coverage);
+        // They may be a part of an open transaction. If not, their markers are harmless.
+        let pending = coverage.pending().iter().map(|(_, partition)| partition);
+        let forgotten = Vec::from_iter(pending.filter(|it| {
+            is_open && !stored.partitions.contains(it) && !stored.late_markers.contains_key(it)
+        }));
         let has_lost_decision = reports.iter().any(|it| match it.epoch.cmp(&epoch) {
             Ordering::Greater => true,
             Ordering::Equal => is_open && it.last_marker_at > stored.updated_at,
@@ -278,7 +283,8 @@ impl Transactions {
         let previous = ProducerEpoch(epoch.0.saturating_sub(1));
         let recovered = stored.recovered_epochs(stored.producer.id);
         let may_lack_marker = !is_complete && recovered.is_some_and(|it| it.contains(previous))
-            || !pending.is_empty() && !is_open;
+            || !is_open && self.uses_pending_topic(stored, reports, coverage)
+            || stored.late_markers.len() + forgotten.len() > LATE_MARKERS_MAX;
         if has_lost_decision || may_lack_marker || is_rewound && !(is_complete && is_open) {
             let all = ProducerEpoch(0)..=FENCING_EPOCH;
             next = with_open_partitions(stored, all, reports, now);
@@ -292,29 +298,24 @@ impl Transactions {
                 false => next = next.fenced(TransactionVersion::INITIAL, None, now),
             }
         } else {
-            // They may be a part of the transaction. If not, their markers are harmless.
-            for partition in pending.iter().filter(|it| !stored.partitions.contains(it)) {
-                next.late_markers.entry(partition.clone()).or_default();
-            }
+            (next.late_markers).extend(forgotten.into_iter().map(|it| (it.clone(), None)));
         }
         next.reconciled_epoch = branch;
         Ok(next)
     }
 
-    /// Returns the pending partitions of the topics that the producer is known to use. Any others
-    /// would fence more producers, and enlarge all records until they return.
-    fn pending_partitions_of(
+    /// Returns whether a topic that the producer is known to use has a pending partition.
+    fn uses_pending_topic(
         &self,
         stored: &Transaction,
         reports: &[ProducerReport],
         coverage: &Coverage,
-    ) -> Vec<TopicPartition> {
+    ) -> bool {
         let known = (stored.partitions.iter()).chain(reports.iter().map(|it| &it.partition));
         let names = BTreeSet::from_iter(known.map(|it| &it.topic));
         let ids = BTreeSet::from_iter(self.outcomes.topics_of(stored.producer.id));
-        let pending = coverage.pending().iter();
-        let used = pending.filter(|(id, it)| ids.contains(id) || names.contains(&it.topic));
-        used.map(|(_, it)| it.clone()).collect()
+        let mut pending = coverage.pending().iter();
+        pending.any(|(id, it)| ids.contains(id) || names.contains(&it.topic))
     }
 }
 

@@ -1,7 +1,7 @@
 //! Record type 0 of __transaction_state.
 
 pub use key::TransactionLogKey;
-pub use value::{PartitionsSchema, StoredLateMarker, StoredMarker, TransactionLogValue};
+pub use value::{PartitionsSchema, StoredLateMarkers, StoredMarker, TransactionLogValue};
 
 pub mod key {
     use codec::prelude::*;
@@ -69,8 +69,8 @@ pub mod value {
         pub recovered_producer_id: i64,
         /// `RecoveredEpochs`, array of int16, versions 1+, tag 18523.
         pub recovered_epochs: Vec<i16>,
-        /// `LateMarkers`, array of StoredLateMarker, versions 1+, tag 18524.
-        pub late_markers: Vec<StoredLateMarker>,
+        /// `LateMarkers`, array of StoredLateMarkers, versions 1+, tag 18524.
+        pub late_markers: Vec<StoredLateMarkers>,
         /// `ClientTransactionVersion`, int16, versions 1+, tag 2, default 0.
         pub client_transaction_version: i16,
     }
@@ -157,7 +157,7 @@ pub mod value {
                             value.late_markers = reader.structs(
                                 "TransactionLogValue.LateMarkers",
                                 true,
-                                19,
+                                16,
                                 version,
                             )?
                         }
@@ -315,7 +315,7 @@ pub mod value {
     }
 
     /// The struct `StoredMarker`, versions 1.
-    #[derive(Clone, Debug, PartialEq, Default)]
+    #[derive(Clone, Debug, PartialEq)]
     pub struct StoredMarker {
         /// `TopicId`, uuid, versions 1+.
         pub topic_id: Uuid,
@@ -329,6 +329,25 @@ pub mod value {
         pub first_offset: i64,
         /// `FirstEpoch`, int32, versions 1+.
         pub first_epoch: i32,
+        /// `LateProducerId`, int64, versions 1+, tag 0, default -1.
+        pub late_producer_id: i64,
+        /// `LateCommitted`, bool, versions 1+, tag 1.
+        pub late_committed: bool,
+    }
+
+    impl Default for StoredMarker {
+        fn default() -> Self {
+            Self {
+                topic_id: Default::default(),
+                partition_index: 0,
+                leader_epoch: 0,
+                offset: 0,
+                first_offset: 0,
+                first_epoch: 0,
+                late_producer_id: -1,
+                late_committed: false,
+            }
+        }
     }
 
     impl Struct for StoredMarker {
@@ -340,7 +359,14 @@ pub mod value {
             value.offset = reader.i64("StoredMarker.Offset")?;
             value.first_offset = reader.i64("StoredMarker.FirstOffset")?;
             value.first_epoch = reader.i32("StoredMarker.FirstEpoch")?;
-            reader.skip_tags("StoredMarker")?;
+            let mut tags = reader.tags("StoredMarker")?;
+            while let Some(tag) = tags.next(reader)? {
+                match tag {
+                    0 => value.late_producer_id = reader.i64("StoredMarker.LateProducerId")?,
+                    1 => value.late_committed = reader.bool("StoredMarker.LateCommitted")?,
+                    _ => tags.skip(reader)?,
+                }
+            }
             Ok(value)
         }
 
@@ -351,18 +377,29 @@ pub mod value {
             writer.i64(self.offset);
             writer.i64(self.first_offset);
             writer.i32(self.first_epoch);
-            writer.empty_tags();
+            let count = writer.begin_tags();
+            if self.late_producer_id != -1 {
+                let start = writer.begin_tag(&count, 0);
+                writer.i64(self.late_producer_id);
+                writer.end_tag(start);
+            }
+            if self.late_committed {
+                let start = writer.begin_tag(&count, 1);
+                writer.bool(self.late_committed);
+                writer.end_tag(start);
+            }
+
             Ok(())
         }
     }
 
-    /// The struct `StoredLateMarker`, versions 1.
+    /// The struct `StoredLateMarkers`, versions 1.
     #[derive(Clone, Debug, PartialEq, Default)]
-    pub struct StoredLateMarker {
+    pub struct StoredLateMarkers {
         /// `Topic`, string, versions 1+.
         pub topic: Text,
-        /// `PartitionIndex`, int32, versions 1+.
-        pub partition_index: i32,
+        /// `Partitions`, array of int32, versions 1+.
+        pub partitions: Vec<i32>,
         /// `ProducerId`, int64, versions 1+.
         pub producer_id: i64,
         /// `ProducerEpoch`, int16, versions 1+.
@@ -373,22 +410,22 @@ pub mod value {
         pub transaction_version: i16,
     }
 
-    impl Struct for StoredLateMarker {
+    impl Struct for StoredLateMarkers {
         fn read(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
             let mut value = Self::default();
-            value.topic = reader.text("StoredLateMarker.Topic", true)?;
-            value.partition_index = reader.i32("StoredLateMarker.PartitionIndex")?;
-            value.producer_id = reader.i64("StoredLateMarker.ProducerId")?;
-            value.producer_epoch = reader.i16("StoredLateMarker.ProducerEpoch")?;
-            value.committed = reader.bool("StoredLateMarker.Committed")?;
-            value.transaction_version = reader.i16("StoredLateMarker.TransactionVersion")?;
-            reader.skip_tags("StoredLateMarker")?;
+            value.topic = reader.text("StoredLateMarkers.Topic", true)?;
+            value.partitions = reader.values("StoredLateMarkers.Partitions", true)?;
+            value.producer_id = reader.i64("StoredLateMarkers.ProducerId")?;
+            value.producer_epoch = reader.i16("StoredLateMarkers.ProducerEpoch")?;
+            value.committed = reader.bool("StoredLateMarkers.Committed")?;
+            value.transaction_version = reader.i16("StoredLateMarkers.TransactionVersion")?;
+            reader.skip_tags("StoredLateMarkers")?;
             Ok(value)
         }
 
         fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            writer.text("StoredLateMarker.Topic", true, &self.topic)?;
-            writer.i32(self.partition_index);
+            writer.text("StoredLateMarkers.Topic", true, &self.topic)?;
+            writer.values("StoredLateMarkers.Partitions", true, &self.partitions)?;
             writer.i64(self.producer_id);
             writer.i16(self.producer_epoch);
             writer.bool(self.committed);
