@@ -117,7 +117,7 @@ impl Zookeeper {
                     "it is {}, but this node has seen {highest_seen}: ZooKeeper was restored from \
                      an older backup, without later changes of the cluster. To continue without \
                      those changes, run `highwater cluster declare-restore FILE --zookeeper-only` \
-                     with this node's properties file, or write {highest_seen} to this znode",
+                     with this node's properties file",
                     stored.0
                 )),
             }

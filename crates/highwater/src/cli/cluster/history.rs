@@ -12,7 +12,7 @@ use metadata::{
 };
 use node::RestoredMetadata;
 use partition_log::LogDirectory;
-use serde_json::json;
+use serde_json::{Value, json};
 use settings::BrokerConfig;
 
 use crate::cli::arguments::{Confirmation, DeclareRestoreCommand};
@@ -23,6 +23,7 @@ use crate::cli::zookeeper_client::ZookeeperClient;
 use crate::cli::{Failure, humanize, server};
 use crate::server::wiring::offline_environment;
 
+const CLUSTER_ID_ZNODE: &str = "/cluster/id";
 const EPOCH_ZNODE: &str = "/controller_epoch";
 /// Covers the elections that other brokers have seen since this one stopped.
 const EPOCH_GAP: i32 = 1000;
@@ -106,11 +107,31 @@ fn continue_with_zookeeper(config: &BrokerConfig, output: &Output) -> Result<(),
     let Some(zookeeper) = &config.zookeeper else {
         return Err(Failure::usage("the file does not set zookeeper.connect"));
     };
+    let mut paths = config.log_dirs.iter();
+    let Some(own_id) = paths.find_map(|it| LogDirectory::cluster_id_at(&OsDisk, it)) else {
+        return Err(Failure::new(
+            FAILED,
+            "no directory of log.dirs has a readable meta.properties",
+            "Run the command on the broker's machine, as its user.",
+        ));
+    };
     let paths = config.log_dirs.iter();
     let epochs = paths.map(|path| LogDirectory::controller_epoch_at(&OsDisk, path).0);
     let seen = epochs.max().unwrap_or(-1);
     let failed = |reason| Failure::new(FAILED, reason, "Check ZooKeeper and zookeeper.connect.");
     let mut client = ZookeeperClient::connect(zookeeper, ZOOKEEPER_TIMEOUT).map_err(failed)?;
+    let znode = client
+        .read_znode(CLUSTER_ID_ZNODE)
+        .map_err(failed)?
+        .pop_first();
+    let json = znode.and_then(|(_, (data, _))| serde_json::from_slice::<Value>(&data).ok());
+    let stored_id = json.as_ref().and_then(|it| it["id"].as_str());
+    if stored_id != Some(own_id.as_str()) {
+        return Err(failed(format!(
+            "{CLUSTER_ID_ZNODE} is {}, but this broker belongs to cluster {own_id}",
+            stored_id.map_or_else(|| "missing".to_owned(), |it| it.escape_debug().to_string())
+        )));
+    }
     let znode = client.read_znode(EPOCH_ZNODE).map_err(failed)?.pop_first();
     let stored = znode.and_then(|(_, (data, stat))| {
         let epoch: i32 = std::str::from_utf8(&data).ok()?.trim().parse().ok()?;

@@ -110,7 +110,15 @@ fn older_epoch(context: &Context<'_>) -> Result<String, Failure> {
     if !context.sabotaged {
         let file = cluster.node(first)?.properties_path().display().to_string();
         let command = ["cluster", "declare-restore", &file, "--zookeeper-only"];
-        cluster.run_command(&command)?.require_success()?;
+        let own_id = read_znode(&mut cluster, "/cluster/id")?;
+        for (id, is_own) in [(r#"{"version":"1","id":"other"}"#, false), (&own_id, true)] {
+            cluster.zookeeper()?.shell(&["set", "/cluster/id", id])?;
+            let result = cluster.run_command(&command)?.require_success();
+            ensure(
+                result.is_ok() == is_own,
+                format!("with {id}: {:?}", result.err()),
+            )?;
+        }
     }
     cluster.node(last)?.spawn()?;
     until(TIMEOUT, "the last controller is active again", || {
