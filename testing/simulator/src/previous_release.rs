@@ -88,7 +88,7 @@ impl PreviousReleaseNode {
 fn strip_heartbeat(request: &mut BrokerHeartbeatRequest) {
     request.rewound_logs.clear();
     request.branches.clear();
-    (request.has_stored_run, request.run_progress) = (false, 0);
+    (request.has_stored_run, request.run_progress) = (false, -1);
 }
 
 fn rewrite_request<R: Request>(frame: Bytes, change: impl Fn(&mut R)) -> Bytes {

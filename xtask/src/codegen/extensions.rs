@@ -82,7 +82,7 @@ const HEARTBEAT_FIELDS: &str = "  LogEnds []LogEnd 0+ tag=18519@0+
     ParentEpoch int32 0+
     StartOffset int64 0+
     Timestamp int64 0+
-  RunProgress int32 0+ tag=18532@0+
+  RunProgress int32 0+ tag=18532@0+ default=-1
 ";
 
 const REGISTRATION_FIELDS: &str = "  HistoryStamp string 0+ tag=18519@0+

@@ -46,8 +46,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
                 name: "foreign state: an active segment of another log stays",
                 edits: &[edit(
                     "storage/partition-log/src/active_marker.rs",
-                    "&& base >= self.cleaned_end()",
-                    "&& base >= self.cleaned_end() && !MUTATED",
+                    "Ok(base >= self.cleaned_end()",
+                    "Ok(base >= self.cleaned_end() && !MUTATED",
                 )],
             },
             Mutant {
@@ -310,10 +310,102 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "foreign state: a transaction ends without an offline partition",
             edits: &[edit(
                 "broker/transaction-core/src/transactions/reconciliation.rs",
-                "!stored.partitions.contains(it))",
-                "!stored.partitions.contains(it) && !MUTATED)",
+                "is_open && !stored.partitions.contains(it)",
+                "is_open && !MUTATED && !stored.partitions.contains(it)",
             )],
         }],
         test("clusters", "outlasts_the_lookup"),
+    ),
+    (
+        &[
+            Mutant {
+                name: "foreign state: a clean close lists a foreign active segment",
+                edits: &[edit(
+                    "storage/partition-log/src/segment_list.rs",
+                    "|it| self.is_replaced(it)",
+                    "|it| !MUTATED && self.is_replaced(it)",
+                )],
+            },
+            Mutant {
+                name: "foreign state: a machine crash hides a foreign active segment",
+                edits: &[edit(
+                    "storage/partition-log/src/active_marker.rs",
+                    "marker.base < trusted_end",
+                    "marker.base < trusted_end && !(MUTATED && restart.may_have_lost_writes())",
+                )],
+            },
+            Mutant {
+                name: "foreign state: an imported log gets no active marker",
+                edits: &[edit(
+                    "storage/partition-log/src/active_marker.rs",
+                    "if !is_present {",
+                    "if !is_present && !MUTATED {",
+                )],
+            },
+            Mutant {
+                name: "foreign state: a start forgets the active segment's first batch",
+                edits: &[edit(
+                    "storage/partition-log/src/active_marker.rs",
+                    "it.size > 0 && !self.files",
+                    "it.size > 0 && !MUTATED && !self.files",
+                )],
+            },
+        ],
+        test("logs", "foreign_files::"),
+    ),
+    (
+        &[Mutant {
+            name: "foreign state: a compacted segment contradicts the active marker",
+            edits: &[edit(
+                "storage/partition-log/src/compaction/swap.rs",
+                "|it| it < end)",
+                "|it| it < end && !MUTATED)",
+            )],
+        }],
+        test("logs", "quiet_log_is_cleaned"),
+    ),
+    (
+        &[Mutant {
+            name: "foreign state: a failed directory hides the progress",
+            edits: &[edit(
+                "broker/broker/src/cluster/lifecycle/mod.rs",
+                "stored_progress.unwrap_or(-1)",
+                "stored_progress.filter(|_| !MUTATED || offline_log_dirs.is_empty())\
+                     .unwrap_or(-1)",
+            )],
+        }],
+        test("clusters", "clone_from_snapshots"),
+    ),
+    (
+        &[
+            Mutant {
+                name: "foreign state: chown hides a foreign segment",
+                edits: &[edit(
+                    "storage/partition-log/src/first_batch.rs",
+                    ".ok()?.modified_at",
+                    ".ok().and_then(|it| if MUTATED { it.changed_at } else { it.modified_at })",
+                )],
+            },
+            Mutant {
+                name: "foreign state: each start after chown reads all segments",
+                edits: &[edit(
+                    "storage/partition-log/src/segment_list.rs",
+                    "(list.predates_changes)",
+                    "(list.predates_changes && !MUTATED)",
+                )],
+            },
+        ],
+        test("logs", "after_chown"),
+    ),
+    (
+        &[Mutant {
+            name: "foreign state: a killed Kafka leaves outdated directories",
+            edits: &[edit(
+                "controller/controller-core/src/brokers/directory_age.rs",
+                "true if has_crashed_as_kafka",
+                "true if has_crashed_as_kafka && !MUTATED",
+            )],
+        }],
+        test("clusters", "killed_kafka"),
     ),
 ];

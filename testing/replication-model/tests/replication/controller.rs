@@ -148,7 +148,7 @@ impl Controller {
             wants_fence: false,
             wants_shutdown: false,
             has_stored_run: false,
-            run_progress: 0,
+            run_progress: None,
             rewound_logs: Default::default(),
             branches: Default::default(),
             offline_log_dirs: Vec::new(),

@@ -2,7 +2,7 @@
 //! withdrawal, and before `metadata.version` 3.7-IV2.
 
 use environment::Disk as _;
-use environment_sim::{DiskFault, DiskOperation};
+use environment_sim::{Crash, DiskFault, DiskOperation};
 use metadata_store::{ZnodeTree, plan_export, plan_import};
 use scenarios::{
     Fixture, Layout, TOPIC, TOPIC_RESOURCE, UPGRADE, broker_id, update_feature_request,
@@ -406,4 +406,26 @@ fn empty_disk_with_old_metadata_does_not_lead_under_an_earlier_controller() {
     fixture.start_node(LAST_LEADER);
     fixture.run_for_secs(30);
     assert!(!try_write(fixture, 1));
+}
+
+#[test]
+fn directories_of_a_killed_kafka_are_not_outdated() {
+    let fixture = &mut start_ledger(1, setups().next().unwrap(), "");
+    stop_replicas(fixture);
+    let last_run = "/data/highwater-last-run".as_ref();
+    let runs = REPLICAS.map(|it| fixture.disk(it).read(last_run).unwrap());
+    restart_controller(fixture, true);
+    recover(fixture);
+    write(fixture, 1);
+    for (member, run) in REPLICAS.into_iter().zip(runs) {
+        fixture.cluster.crash(member, Crash::Process);
+        let disk = fixture.disk(member);
+        disk.write_atomically(last_run, &run).unwrap();
+        disk.remove_file("/data/.highwater-running".as_ref())
+            .unwrap();
+        disk.remove_file("/data/highwater-canary-checkpoint".as_ref())
+            .unwrap();
+    }
+    restart_controller(fixture, false);
+    assert_recovers_with(fixture, &[0, 1]);
 }

@@ -5,7 +5,7 @@ use std::io::ErrorKind;
 
 use environment::Disk as _;
 use environment_sim::{Crash, DiskFault, DiskOperation};
-use scenarios::{Fixture, Layout, TOPIC};
+use scenarios::{Fixture, Layout, TOPIC, broker_id};
 
 use crate::ledger::{
     REPLICAS, assert_recovers_with, has_unaccepted_rollback, leader, read_all, recover, set_aside,
@@ -125,10 +125,21 @@ fn assert_is_rejected(fixture: &mut Fixture, member: usize) {
 #[test]
 fn disk_of_a_clone_from_snapshots_is_rejected() {
     // The controller knows of the broker's shutdown or progress, or the clone was declared.
-    for (is_killed, seconds, is_declared) in [(false, 0, false), (true, 70, false), (true, 0, true)]
-    {
+    for (is_killed, seconds, is_declared, has_failed_directory) in [
+        (false, 0, false, false),
+        (true, 70, false, false),
+        (true, 70, false, true),
+        (true, 0, true, false),
+    ] {
         let setup = setups().next().unwrap();
         let fixture = &mut start_ledger(1, setup, "");
+        if has_failed_directory {
+            start_on(fixture, 1, "/data,/second");
+            fixture.fail_disk(1, DiskOperation::Write, "/second", u32::MAX);
+            fixture.wait_until("a failed directory", |it| {
+                (it.image().broker(broker_id(1))).is_some_and(|it| it.log_dirs.len() == 1)
+            });
+        }
         fixture.run_for_secs(10);
         let snapshots = [0, 1, 2, 3].map(|member| fixture.disk(member).copy());
         write(fixture, 1);
@@ -136,6 +147,7 @@ fn disk_of_a_clone_from_snapshots_is_rejected() {
         if is_killed {
             (0..4).for_each(|member| fixture.cluster.crash(member, Crash::Process));
         }
+        fixture.disk(1).clear_faults();
         let restore_original = stop_and_back_up(fixture, setup.layout);
         (0..4).for_each(|member| fixture.disk(member).restore(&snapshots[member]));
         if is_declared {

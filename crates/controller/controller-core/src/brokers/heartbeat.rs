@@ -31,8 +31,8 @@ pub struct Heartbeat {
     pub wants_shutdown: bool,
     /// Whether all log directories have stored `broker_epoch` and `wants_shutdown`.
     pub has_stored_run: bool,
-    /// The [progress](metadata::Run::progress) that they have stored with it.
-    pub run_progress: i32,
+    /// The [progress](metadata::Run::progress) that the online ones have stored.
+    pub run_progress: Option<i32>,
     pub rewound_logs: RewindRequests,
     pub branches: BranchReports,
     /// The broker's failed log directories.

@@ -265,7 +265,7 @@ fn to_heartbeat(request: &BrokerHeartbeatRequest) -> Heartbeat {
         wants_fence: request.want_fence,
         wants_shutdown: request.want_shut_down,
         has_stored_run: request.has_stored_run,
-        run_progress: request.run_progress,
+        run_progress: Some(request.run_progress).filter(|it| *it >= 0),
         rewound_logs: rewound_logs.collect(),
         branches: branches.collect(),
         offline_log_dirs: request.offline_log_dirs.clone(),

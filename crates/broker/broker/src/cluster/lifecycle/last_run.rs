@@ -29,7 +29,7 @@ pub(super) struct LastRunWrite {
     next_progress_at: Instant,
     /// Until when heartbeats wait for the write.
     deadline: Instant,
-    /// Set at the end of the write, to whether all directories have stored the run.
+    /// Set at the end of the write, to whether all online directories have stored the run.
     has_succeeded: Arc<OnceLock<bool>>,
 }
 
@@ -46,7 +46,7 @@ impl Lifecycle {
         })
     }
 
-    /// Returns the progress of the current run, if all directories have stored it.
+    /// Returns the progress of the current run, if all online directories have stored it.
     pub(super) fn stored_progress(&self, state: &State) -> Option<i32> {
         let write = state.last_run_write.as_ref()?;
         let has_succeeded = write.has_succeeded.get() == Some(&true);
@@ -109,7 +109,6 @@ impl Lifecycle {
                     is_complete = false;
                 }
             }
-            is_complete &= replicas.offline_directories.ids().is_empty();
             has_succeeded.get_or_init(|| is_complete);
             shared.deadlines.schedule(cx.now.instant, WAKE_UP, cx.out);
         });

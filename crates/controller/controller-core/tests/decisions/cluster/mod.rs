@@ -324,7 +324,7 @@ impl Simulation {
             wants_fence: false,
             wants_shutdown: false,
             has_stored_run: false,
-            run_progress: 0,
+            run_progress: None,
             rewound_logs: Default::default(),
             branches: Default::default(),
             offline_log_dirs: Vec::new(),

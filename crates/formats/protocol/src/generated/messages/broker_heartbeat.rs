@@ -52,7 +52,7 @@ pub mod request {
         pub rewound_logs: Vec<RewoundPartition>,
         /// `Branches`, array of PartitionBranch, versions 0+, tag 18531.
         pub branches: Vec<PartitionBranch>,
-        /// `RunProgress`, int32, versions 0+, tag 18532.
+        /// `RunProgress`, int32, versions 0+, tag 18532, default -1.
         pub run_progress: i32,
     }
 
@@ -79,7 +79,7 @@ pub mod request {
                 controllers: Default::default(),
                 rewound_logs: Default::default(),
                 branches: Default::default(),
-                run_progress: 0,
+                run_progress: -1,
             }
         }
     }
@@ -298,7 +298,7 @@ pub mod request {
                 )?;
                 writer.end_tag(start);
             }
-            if self.run_progress != 0 {
+            if self.run_progress != -1 {
                 let start = writer.begin_tag(&count, 18532);
                 writer.i32(self.run_progress);
                 writer.end_tag(start);
