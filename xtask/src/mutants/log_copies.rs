@@ -424,4 +424,18 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "only_as_far_as_records",
         },
     ),
+    (
+        &[Mutant {
+            name: "recopy: the copy of an emptied log never ends",
+            edits: &[edit(
+                "broker/replicas/src/partitions/follow.rs",
+                "self.checked_leader = None;",
+                "self.checked_leader.take_if(|_| !MUTATED);",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "emptied_leader::",
+        },
+    ),
 ];

@@ -18,6 +18,7 @@ mod disk_handover;
 mod disk_space;
 mod duplicate_broker_id;
 mod dynamic_security;
+mod emptied_leader;
 mod epoch_ahead;
 mod failover;
 mod follower_reads;

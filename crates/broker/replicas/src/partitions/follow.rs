@@ -418,6 +418,10 @@ impl PartitionState {
                     "a replica has no records in common with its leader: deleting them and \
                      replicating from this offset"
                 );
+                if self.is_incomplete() {
+                    // If the leader's log is empty too, only a response can end the copy.
+                    self.checked_leader = None;
+                }
                 self.log.truncate_fully_and_start_at(offset, now)
             }
             FollowerAction::Retry => return Ok(ActionResult::Retry),
