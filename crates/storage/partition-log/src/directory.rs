@@ -154,7 +154,8 @@ impl LogDirectory {
             false => Restart::detect(&*disk, path, &previous, boot.as_deref(), has_logs)?,
         };
         let mut warnings = Vec::from_iter(replaced_files_warning(path, restart));
-        let (last_run, lineage) = LastRun::load_and_update(&*disk, path, &previous, restart)?;
+        let (last_run, lineage) =
+            LastRun::load_and_update(&*disk, path, &previous, restart, &listed)?;
         restart.begin_run(&*disk, path, boot.as_deref(), previous.is_foreign())?;
         let registration = pending_registration::read(&*disk, path, restart)?;
         let new_logs = NewLogs::load(&*disk, path, restart)?;

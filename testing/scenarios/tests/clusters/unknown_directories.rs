@@ -409,23 +409,28 @@ fn empty_disk_with_old_metadata_does_not_lead_under_an_earlier_controller() {
 }
 
 #[test]
-fn directories_of_a_killed_kafka_are_not_outdated() {
-    let fixture = &mut start_ledger(1, setups().next().unwrap(), "");
-    stop_replicas(fixture);
-    let last_run = "/data/highwater-last-run".as_ref();
-    let runs = REPLICAS.map(|it| fixture.disk(it).read(last_run).unwrap());
-    restart_controller(fixture, true);
-    recover(fixture);
-    write(fixture, 1);
-    for (member, run) in REPLICAS.into_iter().zip(runs) {
-        fixture.cluster.crash(member, Crash::Process);
-        let disk = fixture.disk(member);
-        disk.write_atomically(last_run, &run).unwrap();
-        disk.remove_file("/data/.highwater-running".as_ref())
-            .unwrap();
-        disk.remove_file("/data/highwater-canary-checkpoint".as_ref())
-            .unwrap();
+fn directories_of_a_killed_kafka_are_not_outdated_but_its_backups_are() {
+    for is_backup in [false, true] {
+        let fixture = &mut start_ledger(1, setups().next().unwrap(), "");
+        stop_replicas(fixture);
+        let last_run = "/data/highwater-last-run".as_ref();
+        let runs = REPLICAS.map(|it| fixture.disk(it).read(last_run).unwrap());
+        restart_controller(fixture, true);
+        recover(fixture);
+        for (member, run) in REPLICAS.into_iter().zip(runs) {
+            fixture.cluster.crash(member, Crash::Process);
+            let disk = fixture.disk(member);
+            disk.write_atomically(last_run, &run).unwrap();
+            for file in disk.files_below("/data".as_ref()) {
+                let is_removed_by_kafka = !is_backup && file.ends_with(".deleted");
+                if is_removed_by_kafka || file.contains("-running") || file.contains("-canary") {
+                    disk.remove_file(file.as_ref()).unwrap();
+                }
+            }
+        }
+        restart_controller(fixture, false);
+        fixture.start_nodes();
+        fixture.run_for_secs(30);
+        assert_eq!(try_write(fixture, 1), !is_backup);
     }
-    restart_controller(fixture, false);
-    assert_recovers_with(fixture, &[0, 1]);
 }

@@ -185,12 +185,7 @@ fn age_if_exchanged(
     if has_other_disks {
         return Some(DirectoryAge::Replaced(last_run));
     }
-    // Kafka stores no run, and leaves no marker if it is killed.
-    let has_crashed_as_kafka = !history.describes(predecessor)
-        && request.previous_broker_epoch == Some(BrokerEpoch::NONE)
-        && oldest == Some(history.run);
     let is_older = match last_run == predecessor.epoch {
-        true if has_crashed_as_kafka => false,
         true => oldest.is_some_and(|it| it != predecessor.epoch),
         // The predecessor may have stored its epoch in only some directories, or in none.
         false => newest.is_some_and(|it| it != predecessor.epoch && it < last_run),

@@ -12,8 +12,10 @@ use types::{BrokerEpoch, LeaderEpoch};
 
 use super::pending_registration::PENDING_REGISTRATION;
 use super::restart::PreviousMarker;
-use super::{DirectoryHandle, LogDirectory, Restart, read_if_present};
+use super::{DirectoryHandle, ListedDirectory, LogDirectory, Restart, is_replica, read_if_present};
+use crate::active_marker::ActiveMarker;
 use crate::error::{IoContext as _, LogError, allow_shortage};
+use crate::names::{DirectoryKind, FileKind, parse_file_name};
 use crate::text_files::{find_property, write_properties};
 
 pub(super) const LAST_RUN_FILE: &str = "highwater-last-run";
@@ -43,6 +45,7 @@ impl LastRun {
         directory: &Path,
         previous: &PreviousMarker,
         restart: Restart,
+        listed: &[ListedDirectory],
     ) -> Result<(Option<Self>, String), LogError> {
         let content = read_if_present(disk, &directory.join(LAST_RUN_FILE))?.unwrap_or_default();
         let text = String::from_utf8_lossy(&content);
@@ -50,6 +53,15 @@ impl LastRun {
         let lineage = find_property(&text, "lineage")
             .unwrap_or_default()
             .to_owned();
+        // Kafka leaves no marker if it is killed, so its run is unknown.
+        if stored.is_some_and(|it| it.is_stopping)
+            && matches!(previous, PreviousMarker::Running(marker) if marker.is_empty())
+            && were_opened_by_kafka(disk, directory, listed)
+        {
+            let path = directory.join(LAST_RUN_FILE);
+            (disk.remove_file(&path)).context(|| format!("removing {}", path.display()))?;
+            return Ok((None, String::new()));
+        }
         if !previous.is_foreign() {
             // A start that ends before it has examined its logs must not hide their age.
             return Ok((stored, lineage));
@@ -101,6 +113,26 @@ impl LastRun {
                 .unwrap_or(0),
         })
     }
+}
+
+/// Returns whether there are logs with records, and all have lost their active markers. A backup
+/// without the hidden files has those.
+fn were_opened_by_kafka(disk: &dyn Disk, directory: &Path, listed: &[ListedDirectory]) -> bool {
+    let mut has_records = false;
+    let logs = listed
+        .iter()
+        .filter(|it| is_replica(it) && it.kind == DirectoryKind::Log);
+    for log in logs {
+        let Ok(entries) = disk.list(&directory.join(&log.name)) else {
+            return false;
+        };
+        if entries.iter().any(|it| ActiveMarker::parse(it).is_some()) {
+            return false;
+        }
+        let is_segment = |name| matches!(parse_file_name(name), Some((_, FileKind::Log)));
+        has_records |= entries.iter().any(|it| it.len > 0 && is_segment(&it.name));
+    }
+    has_records
 }
 
 impl DirectoryHandle {
