@@ -14,7 +14,8 @@ use crate::{
     TransactionalId, WrittenMarker,
 };
 
-const BACKOFF: Duration = Duration::from_secs(1);
+const BACKOFF_MIN: Duration = Duration::from_secs(1);
+const BACKOFF_MAX: Duration = Duration::from_secs(16);
 /// The most partitions that can await a late marker of one transactional ID. They are in each of
 /// its records, which must stay far below `max.message.bytes`.
 pub(crate) const LATE_MARKERS_MAX: usize = 1000;
@@ -61,6 +62,7 @@ struct Deliveries {
     partitions: BTreeMap<TopicPartition, (Decision, Delivery)>,
     /// When to send those that are waiting.
     due_at: Option<Instant>,
+    backoff: Duration,
     /// The positions that no committed record has yet.
     written: Vec<WrittenLateMarker>,
 }
@@ -129,7 +131,11 @@ impl LateDeliveries {
                 *delivery = match outcome {
                     MarkerOutcome::Written => Delivery::Written,
                     MarkerOutcome::Retry => {
-                        deliveries.due_at.get_or_insert(now + BACKOFF);
+                        if deliveries.due_at.is_none() {
+                            let doubled = deliveries.backoff * 2;
+                            deliveries.backoff = doubled.clamp(BACKOFF_MIN, BACKOFF_MAX);
+                            deliveries.due_at = Some(now + deliveries.backoff);
+                        }
                         Delivery::Waiting
                     }
                 };

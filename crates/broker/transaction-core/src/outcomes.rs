@@ -33,6 +33,22 @@ pub struct WrittenMarker {
     pub first: LogPosition,
 }
 
+impl WrittenMarker {
+    /// Stands for the marker of a deleted partition, which leaves no gap in the known ones.
+    #[must_use]
+    pub fn for_deleted(index: PartitionIndex) -> Self {
+        let position = LogPosition {
+            leader_epoch: LeaderEpoch::NONE,
+            offset: Offset::NONE,
+        };
+        Self {
+            partition: (TopicId::ZERO, index),
+            position,
+            first: position,
+        }
+    }
+}
+
 /// Consecutive markers with the same outcome.
 #[derive(Debug)]
 struct Run {
@@ -68,9 +84,17 @@ impl Outcomes {
         let runs = markers.runs.get(&partition)?;
         let run = runs.iter().find(|it| it.last > start)?;
         // Otherwise an unknown marker may have aborted the transaction.
-        let is_first_marker =
-            runs[0].first <= start || markers.complete_from.is_some_and(|it| it <= producer.epoch);
+        let is_first_marker = runs[0].first <= start || self.is_complete(producer);
         Some(run.is_commit && is_first_marker)
+    }
+
+    /// Returns whether all markers of the producer's epoch are known.
+    pub(crate) fn is_complete(&self, producer: Producer) -> bool {
+        let from = self
+            .producers
+            .get(&producer.id)
+            .and_then(|it| it.complete_from);
+        from.is_some_and(|it| it <= producer.epoch)
     }
 
     /// Returns the topic of each partition that has a known marker of the producer.

@@ -3,6 +3,7 @@
 use environment::Disk as _;
 use environment_sim::Crash;
 use protocol::ErrorCode;
+use protocol::messages::list_transactions::{InDoubtQuery, ListTransactionsRequest};
 
 use scenarios::{Fixture, TxnResult, end_txn_request, sized_fetch_request};
 
@@ -171,9 +172,12 @@ fn commit_reaches_forgotten_partition_that_outlasts_the_lookup_offline() {
         producer.send(fixture, TOPICS[1]);
         let offline = fixture.disk(TOPICS[1].1);
         offline.sync_volume("/data".as_ref()).unwrap();
-        for member in [TOPICS[1].1, COORDINATOR] {
-            fixture.cluster.crash(member, Crash::Machine);
+        match when {
+            // After a crash, the leader would ask for the outcome at once.
+            Return::Unreachable => fixture.stop_node(TOPICS[1].1),
+            _ => fixture.cluster.crash(TOPICS[1].1, Crash::Machine),
         }
+        fixture.cluster.crash(COORDINATOR, Crash::Machine);
         fixture.disk(COORDINATOR).restore(&copy);
         fixture.start_node(COORDINATOR);
         fixture.run_for_secs(45);
@@ -306,4 +310,42 @@ fn forgotten_partition_rejects_batch_even_if_verification_is_disabled() {
         TOPICS.map(|it| producer.produce(fixture, it) == 0),
         [true, false]
     );
+}
+
+#[test]
+fn unrelated_offline_topic_gets_no_marker_that_does_harm() {
+    for name in ["__remote_log_metadata", "deleted"] {
+        let (ref mut fixture, mut producer) = start(false);
+        fixture.create_assigned_topic(name, &[&[4]], &[]);
+        producer.send(fixture, TOPICS[0]);
+        assert_eq!(producer.end(fixture, TxnResult::Commit), 0);
+        producer.send(fixture, TOPICS[0]);
+        let copy = fixture.disk(COORDINATOR).copy();
+        fixture.stop_node(3);
+        fixture.cluster.crash(COORDINATOR, Crash::Machine);
+        fixture.disk(COORDINATOR).restore(&copy);
+        fixture.start_node(COORDINATOR);
+        fixture.run_for_secs(45);
+        assert_eq!(producer.end(fixture, TxnResult::Commit), 0);
+        if name == "deleted" {
+            fixture.delete_topic(name);
+        }
+        fixture.run_for_secs(5);
+        recover(fixture);
+        fixture.run_for_secs(5);
+        assert!(!fixture.log(3, "credits", 0).unwrap_or_default().is_empty());
+        assert!(fixture.log(3, name, 0).unwrap_or_default().is_empty());
+        // The coordinator still knows the first commit.
+        let query = InDoubtQuery {
+            producer_id: producer.id_and_epoch.0,
+            topic_id: fixture.image().topic(TOPICS[0].0).unwrap().id,
+            ..InDoubtQuery::default()
+        };
+        let request = ListTransactionsRequest {
+            state_filters: vec!["__highwater_unfiltered".into()],
+            in_doubt: vec![query],
+            ..ListTransactionsRequest::default()
+        };
+        assert_eq!(fixture.send_to(COORDINATOR, 1, &request).outcomes, [1]);
+    }
 }

@@ -61,7 +61,7 @@ impl MarkerSender {
                 }
             }
             if !outcomes.is_empty() {
-                local_results.push((leadership, marker_result(&marker, outcomes)));
+                local_results.push((leadership, leaderless_result(&marker, outcomes)));
             }
             for (leader, partitions) in partitions {
                 let marker = Marker {
@@ -242,6 +242,19 @@ fn marker_outcome(marker: &Marker, partition: &TopicPartition, error: i16) -> Ma
             MarkerOutcome::Written
         }
         _ => MarkerOutcome::Retry,
+    }
+}
+
+/// Returns the result for partitions that are offline or deleted.
+fn leaderless_result(
+    marker: &Marker,
+    outcomes: Vec<(TopicPartition, MarkerOutcome)>,
+) -> MarkerResult {
+    let deleted = outcomes.iter().filter(|it| it.1 == MarkerOutcome::Written);
+    let written = deleted.map(|it| WrittenMarker::for_deleted(it.0.partition));
+    MarkerResult {
+        written: written.collect(),
+        ..marker_result(marker, outcomes)
     }
 }
 

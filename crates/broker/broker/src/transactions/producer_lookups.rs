@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use codec::Text;
 use metadata::Image;
-use metadata::internal_topics::{SHARE_GROUP_STATE, TRANSACTION_STATE};
+use metadata::internal_topics::{REMOTE_LOG_METADATA, SHARE_GROUP_STATE, TRANSACTION_STATE};
 use protocol::ErrorCode;
 use protocol::messages::describe_producers::{
     DescribeProducersRequest, DescribeProducersResponse, ProducerState, TopicRequest,
@@ -153,8 +153,8 @@ impl ProducerLookups {
                 transactional_ids = reconciled.len(),
                 ?error,
                 "__transaction_state may have lost records, and no leader has reported the open \
-                 transactions of {partition}: if it is offline, the producers that use its topic \
-                 are fenced unless they have an open transaction"
+                 transactions of {partition}: if it is offline, it gets their markers when it \
+                 returns, and the producers for which that is not safe are fenced"
             );
         }
         self.start_next(cx);
@@ -234,9 +234,8 @@ fn last_marker_at(producer: &ProducerState) -> Timestamp {
 fn partitions_by_leader(image: &Image) -> BTreeMap<BrokerId, Vec<TopicPartition>> {
     let mut by_leader = BTreeMap::<_, Vec<_>>::new();
     let topics = Topics::new(image).all();
-    for topic in
-        topics.filter(|it| ![TRANSACTION_STATE, SHARE_GROUP_STATE].contains(&it.name.as_str()))
-    {
+    let excluded = [TRANSACTION_STATE, SHARE_GROUP_STATE, REMOTE_LOG_METADATA];
+    for topic in topics.filter(|it| !excluded.contains(&it.name.as_str())) {
         for (index, registration) in topic.partitions.iter() {
             by_leader
                 .entry(registration.leader)

@@ -460,3 +460,43 @@ fn too_many_offline_partitions_fence_an_open_transaction() {
         assert_eq!(ended.err(), (count > 1000).then_some(ProducerFenced));
     }
 }
+
+#[test]
+fn offline_partition_fences_producer_if_its_epoch_has_unknown_markers() {
+    for version in [TransactionVersion::INITIAL, TransactionVersion::EPOCH_BUMP] {
+        let (mut simulation, running) = begin(version);
+        // Compaction removes the first record.
+        simulation.log.records.remove(0);
+        reconcile_after_timeout(&mut simulation, &offline());
+        let ended = simulation.end_transaction(running, true);
+        assert_eq!(ended.is_ok(), version.bumps_epoch());
+    }
+}
+
+#[test]
+fn second_loss_fences_producer_if_a_partition_may_have_got_its_late_marker() {
+    let (mut simulation, _) = commit_without_offline_partition(TransactionVersion::EPOCH_BUMP);
+    let running = simulation.transaction().producer;
+    assert!(simulation.add_partition(running, 0).is_ok());
+    simulation.loss_epochs.branch.0 += 1;
+    simulation.fail_over();
+    look_up(&mut simulation, &[], offline());
+    simulation.advance(Duration::from_secs(30));
+    look_up(&mut simulation, &[], offline());
+    assert!(simulation.end_transaction(running, true).is_err());
+}
+
+#[test]
+fn late_marker_is_retried_with_backoff() {
+    let (mut simulation, _) = commit_without_offline_partition(TransactionVersion::EPOCH_BUMP);
+    simulation.writes_markers = false;
+    let mut attempts = 0;
+    for _ in 0..64 {
+        simulation.advance(Duration::from_secs(1));
+        if let Some(late) = simulation.markers.pop() {
+            simulation.report_marker(&late, MarkerOutcome::Retry);
+            attempts += 1;
+        }
+    }
+    assert_eq!(attempts, 8);
+}

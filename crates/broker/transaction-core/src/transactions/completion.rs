@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use coordinator_core::Step;
 
 use super::Transactions;
-use crate::{MarkerResult, TransactionalId};
+use crate::{MarkerOutcome, MarkerResult, TransactionalId};
 
 impl Transactions {
     /// Applies marker results and completes the transactions whose markers are all written.
@@ -15,7 +15,8 @@ impl Transactions {
         for result in results {
             if result.is_late {
                 self.late.apply_result(result, now);
-                late.insert(&result.id);
+                let is_written = |it: &(_, MarkerOutcome)| it.1 == MarkerOutcome::Written;
+                late.extend(result.outcomes.iter().any(is_written).then_some(&result.id));
             } else if let Some(prepared) = self.by_id.get(&result.id)
                 && self.completions.awaits(result)
             {

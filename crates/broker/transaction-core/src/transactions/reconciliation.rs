@@ -266,11 +266,10 @@ impl Transactions {
         let mut next = with_open_partitions(stored, epoch..=epoch, reports, now);
         let is_open = next.state == State::Ongoing;
         let is_complete = *coverage == Coverage::Complete;
-        // They may be a part of an open transaction. If not, their markers are harmless.
-        let pending = coverage.pending().iter().map(|(_, partition)| partition);
-        let forgotten = Vec::from_iter(pending.filter(|it| {
-            is_open && !stored.partitions.contains(it) && !stored.late_markers.contains_key(it)
-        }));
+        let forgotten = match is_open {
+            true => self.forgotten_partitions(&next, coverage),
+            false => (!self.uses_pending_topic(stored, reports, coverage)).then(Vec::new),
+        };
         let has_lost_decision = reports.iter().any(|it| match it.epoch.cmp(&epoch) {
             Ordering::Greater => true,
             Ordering::Equal => is_open && it.last_marker_at > stored.updated_at,
@@ -283,8 +282,7 @@ impl Transactions {
         let previous = ProducerEpoch(epoch.0.saturating_sub(1));
         let recovered = stored.recovered_epochs(stored.producer.id);
         let may_lack_marker = !is_complete && recovered.is_some_and(|it| it.contains(previous))
-            || !is_open && self.uses_pending_topic(stored, reports, coverage)
-            || stored.late_markers.len() + forgotten.len() > LATE_MARKERS_MAX;
+            || forgotten.is_none();
         if has_lost_decision || may_lack_marker || is_rewound && !(is_complete && is_open) {
             let all = ProducerEpoch(0)..=FENCING_EPOCH;
             next = with_open_partitions(stored, all, reports, now);
@@ -298,10 +296,33 @@ impl Transactions {
                 false => next = next.fenced(TransactionVersion::INITIAL, None, now),
             }
         } else {
-            (next.late_markers).extend(forgotten.into_iter().map(|it| (it.clone(), None)));
+            (next.late_markers).extend(forgotten.into_iter().flatten().map(|it| (it, None)));
         }
         next.reconciled_epoch = branch;
         Ok(next)
+    }
+
+    /// Returns the pending partitions that need the late marker of an `open` transaction, because
+    /// they may be a part of it. Returns `None` if late markers cannot keep it atomic.
+    fn forgotten_partitions(
+        &self,
+        open: &Transaction,
+        coverage: &Coverage,
+    ) -> Option<Vec<TopicPartition>> {
+        let mut forgotten = Vec::new();
+        for (_, partition) in coverage.pending() {
+            match open.late_markers.get(partition) {
+                // It may have got that marker, and then joined this transaction.
+                Some(Some(_)) => return None,
+                None if !open.partitions.contains(partition) => forgotten.push(partition.clone()),
+                Some(None) | None => {}
+            }
+        }
+        // Without an epoch bump, only the known markers tell this transaction from an earlier one.
+        let is_distinct =
+            open.client_version.bumps_epoch() || self.outcomes.is_complete(open.producer);
+        let fits = open.late_markers.len() + forgotten.len() <= LATE_MARKERS_MAX;
+        (forgotten.is_empty() || is_distinct && fits).then_some(forgotten)
     }
 
     /// Returns whether a topic that the producer is known to use has a pending partition.
