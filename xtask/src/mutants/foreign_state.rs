@@ -30,24 +30,24 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
                 name: "foreign state: an open log serves a segment of the same size",
                 edits: &[edit(
                     "storage/partition-log/src/first_batch.rs",
-                    "it <= self.known_at",
-                    "MUTATED || it <= self.known_at",
+                    "base, is_other)).unwrap_or(false)",
+                    "base, is_other)).unwrap_or(false) && !MUTATED",
                 )],
             },
             Mutant {
                 name: "foreign state: an unchanged segment is read again",
                 edits: &[edit(
                     "storage/partition-log/src/first_batch.rs",
-                    "Some(it) == checked",
-                    "Some(it) == checked && !MUTATED",
+                    "changed_at == self.get()",
+                    "changed_at == self.get() && !MUTATED",
                 )],
             },
             Mutant {
                 name: "foreign state: an active segment of another log stays",
                 edits: &[edit(
                     "storage/partition-log/src/active_marker.rs",
-                    "Ok(base >= self.cleaned_end()",
-                    "Ok(base >= self.cleaned_end() && !MUTATED",
+                    "base >= self.cleaned_end()",
+                    "base >= self.cleaned_end() && !MUTATED",
                 )],
             },
             Mutant {
@@ -310,8 +310,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "foreign state: a transaction ends without an offline partition",
             edits: &[edit(
                 "broker/transaction-core/src/transactions/reconciliation.rs",
-                "is_open && !stored.partitions.contains(it)",
-                "is_open && !MUTATED && !stored.partitions.contains(it)",
+                "None if !open.partitions",
+                "None if !MUTATED && !open.partitions",
             )],
         }],
         test("clusters", "outlasts_the_lookup"),
@@ -321,9 +321,9 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             Mutant {
                 name: "foreign state: a clean close lists a foreign active segment",
                 edits: &[edit(
-                    "storage/partition-log/src/segment_list.rs",
-                    "|it| self.is_replaced(it)",
-                    "|it| !MUTATED && self.is_replaced(it)",
+                    "storage/partition-log/src/first_batch.rs",
+                    "changed_at.filter(|_| !is_other)",
+                    "changed_at.filter(|_| MUTATED || !is_other)",
                 )],
             },
             Mutant {
@@ -377,35 +377,57 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         test("clusters", "clone_from_snapshots"),
     ),
     (
-        &[
-            Mutant {
-                name: "foreign state: chown hides a foreign segment",
-                edits: &[edit(
-                    "storage/partition-log/src/first_batch.rs",
-                    ".ok()?.modified_at",
-                    ".ok().and_then(|it| if MUTATED { it.changed_at } else { it.modified_at })",
-                )],
-            },
-            Mutant {
-                name: "foreign state: each start after chown reads all segments",
-                edits: &[edit(
-                    "storage/partition-log/src/segment_list.rs",
-                    "(list.predates_changes)",
-                    "(list.predates_changes && !MUTATED)",
-                )],
-            },
-        ],
+        &[Mutant {
+            name: "foreign state: each start after chown reads all segments",
+            edits: &[edit(
+                "storage/partition-log/src/segment_list.rs",
+                "(list.predates_changes)",
+                "(list.predates_changes && !MUTATED)",
+            )],
+        }],
         test("logs", "after_chown"),
     ),
     (
         &[Mutant {
             name: "foreign state: a killed Kafka leaves outdated directories",
             edits: &[edit(
-                "controller/controller-core/src/brokers/directory_age.rs",
-                "true if has_crashed_as_kafka",
-                "true if has_crashed_as_kafka && !MUTATED",
+                "storage/partition-log/src/directory/last_run.rs",
+                "&& were_opened_by_kafka(",
+                "&& !MUTATED && were_opened_by_kafka(",
             )],
         }],
         test("clusters", "killed_kafka"),
+    ),
+    (
+        &[Mutant {
+            name: "foreign state: a backup passes for the directory of a killed Kafka",
+            edits: &[edit(
+                "storage/partition-log/src/directory/last_run.rs",
+                "ActiveMarker::parse(it).is_some()",
+                "ActiveMarker::parse(it).is_some() && !MUTATED",
+            )],
+        }],
+        test("clusters", "killed_kafka"),
+    ),
+    (
+        &[
+            Mutant {
+                name: "foreign state: a deleted topic erases the known markers",
+                edits: &[edit(
+                    "broker/broker/src/transactions/markers.rs",
+                    "it.1 == MarkerOutcome::Written",
+                    "it.1 == MarkerOutcome::Written && !MUTATED",
+                )],
+            },
+            Mutant {
+                name: "foreign state: the catalogue gets a late marker",
+                edits: &[edit(
+                    "broker/broker/src/transactions/producer_lookups.rs",
+                    "!excluded.contains(",
+                    "!excluded[..3 - usize::from(MUTATED)].contains(",
+                )],
+            },
+        ],
+        test("clusters", "unrelated_offline_topic"),
     ),
 ];

@@ -128,7 +128,6 @@ impl Disk for OsDisk {
             inode: file.ino(),
             created_at: file.created().ok(),
             changed_at: status_change_time(&file),
-            modified_at: file.modified().ok(),
         })
     }
 
@@ -361,7 +360,6 @@ mod tests {
             inode: id.inode + 1,
             created_at: Some(UNIX_EPOCH),
             changed_at: Some(UNIX_EPOCH),
-            modified_at: id.modified_at,
         };
         assert!(!id.may_be_same_file(other));
         let (inode, changed_at) = (id.inode, id.changed_at);

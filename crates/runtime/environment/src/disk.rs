@@ -48,8 +48,6 @@ pub struct FileId {
     pub created_at: Option<SystemTime>,
     /// The time of the last status change, which no copy preserves.
     pub changed_at: Option<SystemTime>,
-    /// The time of the last write, which `chown` does not change.
-    pub modified_at: Option<SystemTime>,
 }
 
 impl FileId {

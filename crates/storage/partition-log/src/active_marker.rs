@@ -13,9 +13,9 @@ use types::Offset;
 
 use crate::directory::Restart;
 use crate::error::LogError;
+use crate::first_batch::CheckedChange;
 use crate::log::PartitionLog;
 use crate::names::DELETED_SUFFIX;
-use crate::segment_list::SegmentList;
 
 const PREFIX: &str = "active.";
 
@@ -85,7 +85,6 @@ impl PartitionLog {
     pub(crate) fn load_active_marker(
         &mut self,
         entries: &[Entry],
-        list: &SegmentList,
         restart: Restart,
     ) -> Result<ActiveSegment, LogError> {
         let markers = Vec::from_iter(entries.iter().filter_map(ActiveMarker::parse));
@@ -93,7 +92,11 @@ impl PartitionLog {
         let (is_single, trusted_end) = (markers.len() == 1, self.trusted_list_end(restart));
         let mut found = ActiveSegment::Own;
         for marker in markers {
-            if self.has_replaced_file(marker, list, restart)? {
+            if let Some((index, _)) = self.segment_at(marker.base).filter(|_| !is_single) {
+                // The check for another marker says nothing about this one.
+                self.segments[index].checked_change = CheckedChange::default();
+            }
+            if self.has_replaced_file(marker)? {
                 found = match is_single && marker.base < trusted_end {
                     true => ActiveSegment::Foreign(marker.base),
                     false => ActiveSegment::Doubtful,
@@ -136,14 +139,13 @@ impl PartitionLog {
     fn has_replaced_file(
         &self,
         ActiveMarker { base, crc }: ActiveMarker,
-        list: &SegmentList,
-        restart: Restart,
     ) -> Result<bool, LogError> {
-        let segment = self.segment_at(base).filter(|(_, it)| it.size > 0);
-        let may_have_changed = |(_, it)| !restart.is_clean() || self.may_have_changed(it, list);
-        Ok(base >= self.cleaned_end()
-            && segment.is_some_and(may_have_changed)
-            && self.has_other_first_batch(base, crc)?)
+        match self.segment_at(base) {
+            Some((_, it)) if it.size > 0 && base >= self.cleaned_end() => {
+                self.was_replaced(it, crc)
+            }
+            _ => Ok(false),
+        }
     }
 
     fn has_records_after(&self, base: Offset) -> bool {

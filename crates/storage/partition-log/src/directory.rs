@@ -437,9 +437,6 @@ impl DirectoryState {
     fn load_files(&mut self, listed: &[ListedDirectory], restart: Restart) -> Result<(), LogError> {
         let (disk, path) = (Arc::clone(self.file_cache.disk()), self.path.clone());
         self.volumes = volumes::Volumes::load(&*disk, &path);
-        // Each checkpoint is a new file.
-        let checkpoint = disk.file_id(&path.join(RECOVERY_POINTS));
-        self.checkpointed_at = checkpoint.ok().and_then(|it| it.created_at);
         self.load_topic_ids()?;
         self.strays = StrayDirectories::load(&*disk, &path, listed)?;
         self.recent_logs = recent_logs::RecentLogs::load(&*disk, &path, restart)?;

@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
-use std::time::{Duration, SystemTime};
+use std::time::Duration;
 
 use environment::File;
 use fail_stop::Mutex;
@@ -51,8 +51,6 @@ pub(crate) struct DirectoryState {
     /// Whether Kafka or an earlier release is known to have used the directory last.
     pub(crate) is_imported: bool,
     pub(crate) volumes: Volumes,
-    /// When an earlier run last wrote the recovery points.
-    pub(crate) checkpointed_at: Option<SystemTime>,
     pub(crate) removed_replicas: RemovedReplicas,
     /// Topic IDs of recently created logs.
     pub(crate) new_logs: NewLogs,
@@ -93,7 +91,6 @@ impl DirectoryState {
             stamp: StampFile::default(),
             is_imported: false,
             volumes: Volumes::default(),
-            checkpointed_at: None,
             removed_replicas: RemovedReplicas::default(),
             new_logs: NewLogs::default(),
             recent_logs: RecentLogs::default(),

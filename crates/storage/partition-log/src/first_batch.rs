@@ -3,9 +3,10 @@
 //! Segments do not name their partition, and every partition has one at offset 0. The segment list
 //! therefore has the checksum of each sealed segment's first batch, which only compaction changes.
 //! A compacted segment that differs may be an older version, and is treated as one. A file is read
-//! only if its status has changed since it was last checked.
+//! only if its status has changed since it was last checked, which the list also records.
 
 use std::path::PathBuf;
+use std::str::FromStr;
 use std::sync::Arc;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
@@ -17,25 +18,47 @@ use crate::directory::Restart;
 use crate::error::{IoContext as _, LogError};
 use crate::files::LogFiles;
 use crate::log::PartitionLog;
-use crate::names::{FileKind, SEGMENT_LIST_FILE, file_name};
+use crate::names::{FileKind, file_name};
 use crate::scan::{BatchScan, HeaderScan};
 use crate::segment::Segment;
 use crate::segment_list::SegmentList;
 use crate::tail_copy::SetAsideOptions;
 
 const LINE_PREFIX: &str = "first ";
+const CHECKED_PREFIX: &str = "checked ";
 
 /// The last status change after which a check has found a segment's own first batch. Jobs share it
 /// with the log. This is a leaf lock.
-pub(crate) type CheckedChange = Arc<Mutex<Option<SystemTime>>>;
+#[derive(Clone, Debug, Default)]
+pub(crate) struct CheckedChange(Arc<Mutex<Option<SystemTime>>>);
+
+impl CheckedChange {
+    fn get(&self) -> Option<SystemTime> {
+        *self.0.lock()
+    }
+
+    /// Returns the result of `is_other`, unless the file has not changed since that was `false`.
+    fn check(
+        &self,
+        files: &LogFiles,
+        base: Offset,
+        is_other: impl FnOnce() -> Result<bool, LogError>,
+    ) -> Result<bool, LogError> {
+        let changed_at = files.changed_at(base);
+        if changed_at.is_some() && changed_at == self.get() {
+            return Ok(false);
+        }
+        let is_other = is_other()?;
+        *self.0.lock() = changed_at.filter(|_| !is_other);
+        Ok(is_other)
+    }
+}
 
 /// The batch with which a segment of an open log must start.
 #[derive(Debug)]
 pub(crate) struct FirstBatch {
     segment: Offset,
     crc: u32,
-    /// When the log created or loaded the file.
-    known_at: SystemTime,
     checked_change: CheckedChange,
 }
 
@@ -43,29 +66,23 @@ impl FirstBatch {
     /// Returns whether the file starts with another batch (blocking). A file that cannot be read is
     /// left to the other checks.
     pub(crate) fn is_replaced(&self, files: &LogFiles) -> bool {
-        let changed_at = files.changed_at(&file_name(self.segment, FileKind::Log));
-        let checked = *self.checked_change.lock();
-        if changed_at.is_some_and(|it| it <= self.known_at || Some(it) == checked) {
-            return false;
-        }
-        let other = files.find_other_first_batch(self.segment, self.crc);
-        if matches!(other, Ok(None)) {
-            *self.checked_change.lock() = changed_at;
-        }
-        other.is_ok_and(|it| it == Some(self.segment))
+        let base = self.segment;
+        let is_other = || Ok(files.find_other_first_batch(base, self.crc)? == Some(base));
+        (self.checked_change.check(files, base, is_other)).unwrap_or(false)
     }
 }
 
 impl LogFiles {
-    pub(crate) fn changed_at(&self, name: &str) -> Option<SystemTime> {
-        self.disk().file_id(&self.path(name)).ok()?.changed_at
+    fn changed_at(&self, base: Offset) -> Option<SystemTime> {
+        let path = self.path(&file_name(base, FileKind::Log));
+        self.disk().file_id(&path).ok()?.changed_at
     }
 
-    /// Returns the checksum in a segment's first header, unless that cannot be read (blocking).
+    /// Returns the checksum of a segment's first batch, if that is intact (blocking).
     pub(crate) fn read_first_crc(&self, base: Offset) -> Option<u32> {
         let (file, len) = self.open_uncached(base).ok()?;
-        let header = HeaderScan::new(file, len).read_at(0, base, base);
-        Some(header.ok()?.ok()?.crc)
+        let batch = BatchScan::new(file, 0, len).next(base, base).ok()??;
+        Some(batch.ok()?.header().crc)
     }
 
     /// Returns a segment's file and its length. A cached handle may refer to a replaced file.
@@ -89,10 +106,13 @@ impl LogFiles {
     }
 }
 
-/// Parses a line of the segment list into a base offset and a checksum.
-fn parse_line(line: &str) -> Option<(Offset, u32)> {
-    let (base, crc) = line.strip_prefix(LINE_PREFIX)?.split_once(' ')?;
-    Some((Offset(base.parse().ok()?), crc.parse().ok()?))
+/// Returns the base offsets and values of the lines with `prefix`.
+fn parse_lines<T: FromStr>(list: &SegmentList, prefix: &str) -> Vec<(Offset, T)> {
+    let parsed = list.lines().filter_map(|line| {
+        let (base, value) = line.strip_prefix(prefix)?.split_once(' ')?;
+        Some((Offset(base.parse().ok()?), value.parse().ok()?))
+    });
+    parsed.collect()
 }
 
 impl PartitionLog {
@@ -119,8 +139,7 @@ impl PartitionLog {
         Some(FirstBatch {
             segment: base,
             crc,
-            known_at: UNIX_EPOCH + Duration::from_millis(segment.created_at.0.try_into().ok()?),
-            checked_change: Arc::clone(&segment.checked_change),
+            checked_change: segment.checked_change.clone(),
         })
     }
 
@@ -139,21 +158,27 @@ impl PartitionLog {
         &mut self,
         list: &mut SegmentList,
         restart: Restart,
-        was_frozen: bool,
     ) -> Result<Vec<Offset>, LogError> {
+        for (base, nanos) in parse_lines(list, CHECKED_PREFIX) {
+            if let Some((_, segment)) = self.segment_at(base)
+                && list.size_of(base) == Some(segment.size)
+            {
+                *segment.checked_change.0.lock() = Some(UNIX_EPOCH + Duration::from_nanos(nanos));
+            }
+        }
         let (trusted_end, mut replaced) = (self.trusted_list_end(restart), Vec::new());
-        let listed = list.lines().filter_map(parse_line);
-        for (base, crc) in Vec::from_iter(listed.filter(|(base, _)| *base < trusted_end)) {
+        let listed = parse_lines(list, LINE_PREFIX).into_iter();
+        for (base, crc) in listed.filter(|(base, _)| *base < trusted_end) {
             let Some((index, segment)) = self.segment_at(base).filter(|(_, it)| it.size > 0) else {
                 self.missing_first_crcs.insert(base, crc);
                 continue;
             };
-            let needs_read = was_frozen || self.may_have_changed(segment, list);
-            list.predates_changes |= needs_read;
-            if needs_read && self.has_other_first_batch(base, crc)? {
+            let checked = segment.checked_change.get();
+            if self.was_replaced(segment, crc)? {
                 self.missing_first_crcs.insert(base, crc);
                 replaced.push(base);
             } else {
+                list.predates_changes |= segment.checked_change.get() != checked;
                 self.segments[index].first_crc = Some(crc);
             }
         }
@@ -212,19 +237,33 @@ impl PartitionLog {
         Ok(other.is_some_and(|it| it == base || base < self.cleaned_end()))
     }
 
-    /// Returns `false` if the file is known to be unchanged since the list and the last checkpoint,
-    /// so that a start need not read it. The time of the list is not enough: it may be a copy.
-    pub(crate) fn may_have_changed(&self, segment: &Segment, list: &SegmentList) -> bool {
-        let listed_at = *list.modified_at.get_or_init(|| {
-            let path = self.files.path(SEGMENT_LIST_FILE);
-            self.files.disk().file_id(&path).ok()?.modified_at
-        });
-        let checkpointed_at = self.files.environment.checkpointed_at;
-        list.size_of(segment.base) != Some(segment.size)
-            || (self
-                .files
-                .changed_at(&file_name(segment.base, FileKind::Log)))
-            .zip(listed_at)
-            .is_none_or(|(it, listed_at)| it >= listed_at.min(checkpointed_at.unwrap_or(listed_at)))
+    /// Like [`Self::has_other_first_batch`], but does not read a file that was checked after its
+    /// last change.
+    pub(crate) fn was_replaced(&self, segment: &Segment, crc: u32) -> Result<bool, LogError> {
+        let is_other = || self.has_other_first_batch(segment.base, crc);
+        (segment.checked_change).check(&self.files, segment.base, is_other)
+    }
+
+    /// Checks the segments that the log has written lately, and returns the lines of the segment
+    /// list that spare the next start from reading them (blocking).
+    pub(crate) fn checked_lines(&self) -> impl Iterator<Item = String> {
+        let recent = self.segments.len().saturating_sub(2);
+        self.segments
+            .iter()
+            .enumerate()
+            .filter_map(move |(index, it)| {
+                let crc = it.first_crc?;
+                if index >= recent || it.checked_change.get().is_none() {
+                    // A file system without these times has nothing to list.
+                    self.files.changed_at(it.base)?;
+                    self.was_replaced(it, crc).ok()?;
+                }
+                let nanos = it.checked_change.get()?.duration_since(UNIX_EPOCH).ok()?;
+                Some(format!(
+                    "{CHECKED_PREFIX}{} {}\n",
+                    it.base,
+                    nanos.as_nanos()
+                ))
+            })
     }
 }

@@ -417,7 +417,9 @@ impl PartitionLog {
                 let first =
                     HeaderScan::new(file, segment.size).read_at(0, segment.base, segment.base)?;
                 if let Ok(header) = first {
-                    segment.note_first_batch(&header);
+                    segment.first_timestamp = Some(header.max_timestamp);
+                    let read = || self.files.read_first_crc(segment.base);
+                    segment.first_crc = segment.first_crc.or_else(read);
                 }
             }
         }

@@ -123,17 +123,13 @@ impl Segment {
         u32::try_from(offset - self.base).unwrap_or(u32::MAX)
     }
 
-    pub(crate) fn note_first_batch(&mut self, header: &BatchHeader) {
-        self.first_timestamp.get_or_insert(header.max_timestamp);
-        self.first_crc.get_or_insert(header.crc);
-    }
-
     /// Updates the size and the indexes for a batch that was written at the end of the segment.
     pub(crate) fn index_batch(&mut self, header: &BatchHeader, config: &LogConfig) {
         let position = self.size;
         let bytes = header.size_in_bytes() as u64;
         if position == 0 {
-            self.note_first_batch(header);
+            self.first_timestamp.get_or_insert(header.max_timestamp);
+            self.first_crc.get_or_insert(header.crc);
         }
         let previous_max = self.max_timestamp.unwrap_or(MaxTimestamp {
             timestamp: Timestamp::NONE,

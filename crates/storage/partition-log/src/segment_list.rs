@@ -23,7 +23,7 @@ use crate::error::{IoContext as _, LogError, allow_shortage};
 use crate::expectation::ExpectedLog;
 use crate::listing::DirectoryListing;
 use crate::log::PartitionLog;
-use crate::names::{CHANGED_FILES_MARKER, INTACT_LIST_FILE, SEGMENT_LIST_FILE};
+use crate::names::{INTACT_LIST_FILE, SEGMENT_LIST_FILE};
 use crate::transaction_index::UNTRUSTED_INDEX_BYTES;
 
 const OWNER_PREFIX: &str = "owner ";
@@ -106,13 +106,13 @@ impl PartitionLog {
             false => SegmentList::default(),
         };
         let (replaced, cleaned_end) = (
-            self.load_first_batches(&mut list, restart, listing.has(CHANGED_FILES_MARKER))?,
+            self.load_first_batches(&mut list, restart)?,
             self.cleaned_end(),
         );
         let (compacted, mut foreign): (Vec<_>, Vec<_>) =
             replaced.into_iter().partition(|it| *it < cleaned_end);
         list.mark_as_older(compacted);
-        match self.load_active_marker(&listing.entries, &list, restart)? {
+        match self.load_active_marker(&listing.entries, restart)? {
             ActiveSegment::Foreign(base) => {
                 // Neither the list nor the checkpoints need to know of its records.
                 self.record_lost_files()?;
@@ -346,8 +346,6 @@ impl PartitionLog {
         if version == saved
             || is_trivial(version) && is_trivial(saved)
             || self.files.is_metadata_log()
-            // The next start would not read a segment that is older than the list.
-            || self.segments.last().is_some_and(|it| self.is_replaced(it))
         {
             return Ok(None);
         }
@@ -358,6 +356,7 @@ impl PartitionLog {
                 .map(|it| format!("{} {} {}\n", it.base, it.size, it.transaction_index_bytes)),
         );
         text.extend(self.first_batch_lines().chain(self.last_batch_lines()));
+        text.extend(self.checked_lines());
         text += &format!("end {}\n", self.log_end);
         text.extend(self.known_last_epoch().map(|it| format!("{it}\n")));
         let (path, content) = (self.files.path(SEGMENT_LIST_FILE), file::encode(&text));

@@ -1,8 +1,6 @@
 //! The format of the segment list's file.
 
-use std::cell::OnceCell;
 use std::collections::BTreeMap;
-use std::time::SystemTime;
 
 use types::{LeaderEpoch, Offset};
 
@@ -30,9 +28,7 @@ pub(crate) struct SegmentList {
     /// The lines after the version.
     text: String,
     pub(super) sizes: BTreeMap<Offset, ListedSizes>,
-    /// When the file was written, once that is read.
-    pub(crate) modified_at: OnceCell<Option<SystemTime>>,
-    /// Whether the status of a segment may have changed since, as by `chown`.
+    /// Whether the status of a segment has changed since, as by `chown`.
     pub(crate) predates_changes: bool,
 }
 
@@ -46,7 +42,7 @@ impl SegmentList {
         Self {
             sizes: parse_sizes(&text),
             text,
-            ..Self::default()
+            predates_changes: false,
         }
     }
 

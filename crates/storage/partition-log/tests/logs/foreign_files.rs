@@ -1,8 +1,5 @@
 //! Files of another partition were copied into a log.
 
-use std::sync::atomic::Ordering::Relaxed;
-use std::time::{Duration, UNIX_EPOCH};
-
 use environment::Disk as _;
 use partition_log::{ExpectedLog, LogError};
 use types::{Offset, TopicId};
@@ -123,7 +120,7 @@ fn uniform_log(letter: &str, batches: usize) -> Fixture {
 }
 
 #[test]
-fn foreign_active_segment_is_set_aside_although_checkpoints_follow_the_copy() {
+fn foreign_active_segment_is_set_aside_although_a_shutdown_follows_the_copy() {
     for (batches, is_imported) in [(1, false), (1, true), (40, false), (40, true)] {
         let fixture = &mut uniform_log("x", batches);
         if is_imported {
@@ -134,7 +131,6 @@ fn foreign_active_segment_is_set_aside_although_checkpoints_follow_the_copy() {
         let active = *segment_bases(fixture).last().unwrap();
         copy_segment(&uniform_log("y", batches), fixture, active);
         fixture.close_clean();
-        fixture.disk.created_at = Some(UNIX_EPOCH + Duration::from_secs(1 << 40));
         open_with_strays(fixture).unwrap();
         let is_set_aside = fixture.recovery.foreign_segments.is_some();
         assert!(is_set_aside, "{batches} {is_imported}");
@@ -184,17 +180,17 @@ fn periodic_check_finds_a_foreign_segment_of_the_same_size() {
 
 #[test]
 fn periodic_check_reads_a_segment_only_once_after_a_change() {
-    for (wall, checks) in [(1 << 50, 0), (1_000_000, 1)] {
-        let fixture = &mut flushed_log(40);
-        fixture.now.wall = types::Timestamp(wall);
-        fixture.restart_clean();
-        for check in 0..=checks {
-            let reads_until_failure = u64::from(check == checks);
-            (fixture.disk.reads_until_failure).store(reads_until_failure, Relaxed);
-            assert!(!fixture.log().segment_check(..).finds_loss().unwrap());
+    let fixture = &mut flushed_log(40);
+    fixture.restart_clean();
+    let opened = [false, true, false].map(|is_changed| {
+        if is_changed {
+            fixture.disk.change_owner(&segment_path(0, "log"));
         }
-        assert_eq!(fixture.disk.reads_until_failure.load(Relaxed), 1);
-    }
+        let before = fixture.disk.open_count();
+        assert!(!fixture.log().segment_check(..).finds_loss().unwrap());
+        fixture.disk.open_count() - before
+    });
+    assert_eq!(opened, [opened[0], opened[0] + 1, opened[0]]);
 }
 
 #[test]
@@ -254,36 +250,47 @@ fn scrub_lists_the_first_batches_of_an_imported_log() {
 
 #[test]
 fn foreign_segment_is_noticed_although_the_list_has_changed_later() {
-    let fixture = &mut flushed_log(40);
+    let fixture = &mut uniform_log("x", 40);
+    fixture.restart_clean();
+    copy_segment(&uniform_log("y", 40), fixture, 0);
+    fixture.append(0, &["last"]);
     fixture.close_clean();
-    fixture.disk.created_at = Some(UNIX_EPOCH);
-    copy_segment(&other_log(60), fixture, 0);
-    let list = log_path().join("segment-list.deleted");
-    fixture.disk.set_content(&list, fixture.disk.content(&list));
     open_with_strays(fixture).unwrap();
     assert!(fixture.recovery.foreign_segments.is_some());
 }
 
 #[test]
-fn foreign_segment_is_noticed_after_chown_and_a_checkpoint() {
-    let fixture = &mut uniform_log("x", 40);
+fn intact_file_replaces_an_imported_one_with_a_corrupt_checksum() {
+    let (fixture, path) = (&mut uniform_log("x", 3), segment_path(0, "log"));
     fixture.close_clean();
-    copy_segment(&uniform_log("y", 40), fixture, 0);
-    (fixture.disk).change_owner(&log_path().join("segment-list.deleted"));
-    fixture.disk.created_at = Some(UNIX_EPOCH + Duration::from_secs(1 << 40));
-    open_with_strays(fixture).unwrap();
-    assert!(fixture.recovery.foreign_segments.is_some());
+    open_as_kafka(&fixture.disk);
+    let intact = fixture.disk.content(&path);
+    let mut corrupt = intact.clone();
+    corrupt[17] ^= 1;
+    for content in [corrupt, intact] {
+        fixture.disk.set_content(&path, content);
+        open_with_strays(fixture).unwrap();
+        assert_eq!(fixture.recovery.foreign_segments, None);
+        fixture.close_clean();
+    }
 }
 
 #[test]
 fn only_the_first_start_after_chown_reads_a_segment() {
     let fixture = &mut flushed_log(40);
-    fixture.close_clean();
-    fixture.disk.change_owner(&segment_path(0, "log"));
-    fixture.open();
-    let list = log_path().join("segment-list.deleted");
-    let [segment, list] = [segment_path(0, "log"), list].map(|it| fixture.disk.file_id(&it));
-    assert!(segment.unwrap().changed_at < list.unwrap().modified_at);
+    let opened = [false, true, false].map(|is_changed| {
+        fixture.close_clean();
+        if is_changed {
+            fixture.disk.change_owner(&segment_path(0, "log"));
+        }
+        let before = fixture.disk.open_count();
+        fixture.open();
+        fixture.disk.open_count() - before
+    });
+    assert!(
+        opened[1] > opened[0] && opened[2] == opened[0],
+        "{opened:?}"
+    );
 }
 
 #[test]
@@ -299,7 +306,6 @@ fn list_of_another_partition_is_ignored() {
     fixture
         .disk
         .set_content(&path, format!("{crc}\n{list}").into());
-    fixture.disk.created_at = Some(UNIX_EPOCH);
     fixture.open();
     assert_eq!(fixture.values(), values);
 }
@@ -333,11 +339,10 @@ fn open_log_does_not_repair_the_rest_of_a_foreign_segment() {
 }
 
 #[test]
-fn scrub_finds_a_foreign_segment_that_predates_the_list() {
+fn scrub_finds_a_foreign_segment() {
     let fixture = &mut flushed_log(40);
-    copy_segment(&other_log(60), fixture, 0);
-    fixture.append(3, &["last"]);
     fixture.restart_clean();
+    copy_segment(&other_log(60), fixture, 0);
     let job = fixture.log().begin_scrub(None, 1 << 20).unwrap().unwrap();
     environment::Job::run(&job).unwrap();
     let result = fixture.log().finish_scrub(&job);

@@ -27,8 +27,6 @@ struct FileContent {
     reserved: u64,
     /// The number of the last write.
     changed_at: u64,
-    /// The number of the last change of its owner.
-    owned_at: u64,
 }
 
 fn next_write_number() -> u64 {
@@ -146,7 +144,6 @@ impl MemoryDisk {
                 flushed: content.flushed.clone(),
                 reserved: content.reserved,
                 changed_at: content.changed_at,
-                owned_at: content.owned_at,
             };
             (path.clone(), Arc::new(Mutex::new(copy)))
         });
@@ -197,7 +194,7 @@ impl MemoryDisk {
 
     pub fn change_owner(&self, path: &Path) {
         let file = Arc::clone(&self.state.lock().unwrap().files[path]);
-        file.lock().unwrap().owned_at = next_write_number();
+        file.lock().unwrap().changed_at = next_write_number();
     }
 
     /// Replaces a file's content, including for handles that are already open.
@@ -208,7 +205,6 @@ impl MemoryDisk {
             flushed,
             reserved: 0,
             changed_at: next_write_number(),
-            owned_at: 0,
         };
         let mut state = self.state.lock().unwrap();
         match state.files.get(path) {
@@ -384,15 +380,14 @@ impl Disk for MemoryDisk {
         };
         // A test that changes the inode number means another file.
         let file = self.state.lock().unwrap().files.get(path).cloned();
-        let time = |number: fn(&FileContent) -> u64| {
-            let seconds = FIRST_WRITE_SECONDS + number(&file.as_ref()?.lock().unwrap());
-            Some(UNIX_EPOCH + Duration::from_secs(seconds) + Duration::from_nanos(inode))
-        };
+        let changed_at = file.map(|it| {
+            let seconds = FIRST_WRITE_SECONDS + it.lock().unwrap().changed_at;
+            UNIX_EPOCH + Duration::from_secs(seconds) + Duration::from_nanos(inode)
+        });
         Ok(FileId {
             inode,
             created_at: self.created_at,
-            changed_at: time(|it| it.changed_at.max(it.owned_at)),
-            modified_at: time(|it| it.changed_at),
+            changed_at,
             ..FileId::default()
         })
     }
