@@ -381,7 +381,7 @@ impl PartitionLog {
             self.corrupt_ranges.insert(index, rest.clone());
         }
         self.record_repair(*segment, bytes.start, offsets.start);
-        self.invalidate_after_repair(*segment, &bytes);
+        self.invalidate_after_repair(*segment, bytes);
         // If the repaired batches contain no transaction marker, the rebuild can wait until the
         // whole range is repaired.
         if (is_complete || has_marker)
