@@ -5,7 +5,9 @@ use std::time::Duration;
 
 use types::{Instant, Timestamp, TopicPartition};
 
-use crate::{Producer, State, Transaction, TransactionVersion, TransactionalId, WrittenMarker};
+use crate::{
+    Decision, Producer, State, Transaction, TransactionVersion, TransactionalId, WrittenMarker,
+};
 
 /// Initial backoff before a failed marker is resent. It doubles with each attempt.
 const BACKOFF_MIN: Duration = Duration::from_millis(20);
@@ -28,11 +30,24 @@ pub struct Marker {
     pub partitions: Vec<TopicPartition>,
 }
 
+impl Marker {
+    #[must_use]
+    pub fn decision(&self) -> Decision {
+        Decision {
+            producer: self.producer,
+            is_commit: self.is_commit,
+            version: self.version,
+        }
+    }
+}
+
 /// The result of sending a marker to one partition.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum MarkerOutcome {
     /// The marker was written or is not needed.
     Written,
+    /// The partition no longer exists.
+    Deleted,
     /// The write failed and must be retried later with the then-current leader.
     Retry,
 }
@@ -40,11 +55,22 @@ pub enum MarkerOutcome {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct MarkerResult {
     pub id: TransactionalId,
-    pub producer: Producer,
+    pub decision: Decision,
     pub is_late: bool,
     pub outcomes: Vec<(TopicPartition, MarkerOutcome)>,
     /// The written markers that their leaders have described.
     pub written: Vec<WrittenMarker>,
+}
+
+impl MarkerResult {
+    /// Returns the markers to store. Their number shows whether all are known, so each deleted
+    /// partition has one too.
+    pub(crate) fn markers_to_store(&self) -> impl Iterator<Item = WrittenMarker> {
+        let outcomes = self.outcomes.iter();
+        let deleted = outcomes.filter(|it| it.1 == MarkerOutcome::Deleted);
+        let placeholders = deleted.map(|it| WrittenMarker::for_deleted(it.0.partition));
+        self.written.iter().copied().chain(placeholders)
+    }
 }
 
 /// Counts of transaction completions that failed and await a retry.
@@ -139,7 +165,7 @@ impl PendingCompletions {
     pub(crate) fn awaits(&self, result: &MarkerResult) -> bool {
         self.by_id
             .get(&result.id)
-            .is_some_and(|it| it.marker.producer == result.producer)
+            .is_some_and(|it| it.marker.producer == result.decision.producer)
     }
 
     /// Applies an awaited result. Returns `true` if all markers of the transaction are now written.
@@ -150,10 +176,10 @@ impl PendingCompletions {
         self.written
             .entry(result.id.clone())
             .or_default()
-            .extend(&result.written);
+            .extend(result.markers_to_store());
         for (partition, outcome) in &result.outcomes {
             match outcome {
-                MarkerOutcome::Written => {
+                MarkerOutcome::Written | MarkerOutcome::Deleted => {
                     completion.unwritten_partitions.remove(partition);
                 }
                 MarkerOutcome::Retry => completion.to_retry.push(partition.clone()),

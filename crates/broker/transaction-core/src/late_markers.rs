@@ -123,13 +123,10 @@ impl LateDeliveries {
         let Some(deliveries) = self.by_id.get_mut(&result.id) else {
             return;
         };
-        // All partitions of a request have the same decision.
-        let mut is_commit = None;
         for (partition, outcome) in &result.outcomes {
-            if let Some((decision, delivery)) = deliveries.partitions.get_mut(partition) {
-                is_commit = Some(decision.is_commit);
+            if let Some((_, delivery)) = deliveries.partitions.get_mut(partition) {
                 *delivery = match outcome {
-                    MarkerOutcome::Written => Delivery::Written,
+                    MarkerOutcome::Written | MarkerOutcome::Deleted => Delivery::Written,
                     MarkerOutcome::Retry => {
                         if deliveries.due_at.is_none() {
                             let doubled = deliveries.backoff * 2;
@@ -141,12 +138,10 @@ impl LateDeliveries {
                 };
             }
         }
-        let written = result.written.iter().filter_map(|marker| {
-            Some(WrittenLateMarker {
-                producer_id: result.producer.id,
-                is_commit: is_commit?,
-                marker: *marker,
-            })
+        let written = result.markers_to_store().map(|marker| WrittenLateMarker {
+            producer_id: result.decision.producer.id,
+            is_commit: result.decision.is_commit,
+            marker,
         });
         deliveries.written.extend(written);
     }

@@ -35,8 +35,7 @@ pub struct WrittenMarker {
 
 impl WrittenMarker {
     /// Stands for the marker of a deleted partition, which leaves no gap in the known ones.
-    #[must_use]
-    pub fn for_deleted(index: PartitionIndex) -> Self {
+    pub(crate) fn for_deleted(index: PartitionIndex) -> Self {
         let position = LogPosition {
             leader_epoch: LeaderEpoch::NONE,
             offset: Offset::NONE,

@@ -61,7 +61,7 @@ impl MarkerSender {
                 }
             }
             if !outcomes.is_empty() {
-                local_results.push((leadership, leaderless_result(&marker, outcomes)));
+                local_results.push((leadership, marker_result(&marker, outcomes)));
             }
             for (leader, partitions) in partitions {
                 let marker = Marker {
@@ -157,7 +157,7 @@ impl MarkerSender {
 fn find_leader(image: &Image, partition: &TopicPartition) -> Result<BrokerId, MarkerOutcome> {
     let topic = image.topic(partition.topic.as_str());
     let registration = topic.and_then(|topic| topic.partition(partition.partition));
-    let registration = registration.ok_or(MarkerOutcome::Written)?;
+    let registration = registration.ok_or(MarkerOutcome::Deleted)?;
     match registration.has_leader() {
         true => Ok(registration.leader),
         false => Err(MarkerOutcome::Retry),
@@ -245,23 +245,10 @@ fn marker_outcome(marker: &Marker, partition: &TopicPartition, error: i16) -> Ma
     }
 }
 
-/// Returns the result for partitions that are offline or deleted.
-fn leaderless_result(
-    marker: &Marker,
-    outcomes: Vec<(TopicPartition, MarkerOutcome)>,
-) -> MarkerResult {
-    let deleted = outcomes.iter().filter(|it| it.1 == MarkerOutcome::Written);
-    let written = deleted.map(|it| WrittenMarker::for_deleted(it.0.partition));
-    MarkerResult {
-        written: written.collect(),
-        ..marker_result(marker, outcomes)
-    }
-}
-
 fn marker_result(marker: &Marker, outcomes: Vec<(TopicPartition, MarkerOutcome)>) -> MarkerResult {
     MarkerResult {
         id: marker.id.clone(),
-        producer: marker.producer,
+        decision: marker.decision(),
         is_late: marker.is_late,
         outcomes,
         written: Vec::new(),

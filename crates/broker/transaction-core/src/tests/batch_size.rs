@@ -57,7 +57,7 @@ fn transactions_whose_markers_are_acknowledged_together_all_complete() {
     let written = |marker: &Marker| MarkerResult {
         is_late: false,
         id: marker.id.clone(),
-        producer: marker.producer,
+        decision: marker.decision(),
         outcomes: vec![(partition("t", 0), MarkerOutcome::Written)],
         written: Vec::new(),
     };

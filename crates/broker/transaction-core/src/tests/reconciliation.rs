@@ -426,8 +426,8 @@ fn written_late_marker_decides_a_transaction_in_doubt() {
             })
         });
         let result = MarkerResult {
+            decision: marker.decision(),
             id: marker.id,
-            producer: marker.producer,
             is_late: marker.is_late,
             outcomes: outcomes.map(|it| (it, MarkerOutcome::Written)).collect(),
             written: written.collect(),

@@ -172,7 +172,7 @@ impl Simulation {
         let result = MarkerResult {
             written: Vec::new(),
             id: marker.id.clone(),
-            producer: marker.producer,
+            decision: marker.decision(),
             is_late: marker.is_late,
             outcomes: outcomes.collect(),
         };

@@ -15,8 +15,8 @@ impl Transactions {
         for result in results {
             if result.is_late {
                 self.late.apply_result(result, now);
-                let is_written = |it: &(_, MarkerOutcome)| it.1 == MarkerOutcome::Written;
-                late.extend(result.outcomes.iter().any(is_written).then_some(&result.id));
+                let is_done = |it: &(_, MarkerOutcome)| it.1 != MarkerOutcome::Retry;
+                late.extend(result.outcomes.iter().any(is_done).then_some(&result.id));
             } else if let Some(prepared) = self.by_id.get(&result.id)
                 && self.completions.awaits(result)
             {

@@ -27,7 +27,7 @@ pub(super) struct LastRunWrite {
     /// The total size of the logs, and when to compare it again.
     log_bytes: u64,
     next_progress_at: Instant,
-    /// Until when heartbeats wait for the write.
+    /// The time at which heartbeats stop waiting for the write.
     deadline: Instant,
     /// Set at the end of the write, to whether all online directories have stored the run.
     has_succeeded: Arc<OnceLock<bool>>,

@@ -59,12 +59,15 @@ pub(crate) fn find_all(
             (query.topic_id, PartitionIndex(query.partition_index)),
             start,
         );
-        let topic = topic_by_id_without_acl_check(image, query.topic_id);
-        let partition = topic.map(|it| TopicPartition {
-            topic: it.name.clone(),
-            partition: PartitionIndex(query.partition_index),
-        });
-        let by_state = || (by_producer.get(&producer.id)?).outcome_in(partition.as_ref(), producer);
+        let by_state = || {
+            let transaction = by_producer.get(&producer.id)?;
+            let topic = topic_by_id_without_acl_check(image, query.topic_id);
+            let partition = topic.map(|it| TopicPartition {
+                topic: it.name.clone(),
+                partition: PartitionIndex(query.partition_index),
+            });
+            transaction.outcome_in(partition.as_ref(), producer)
+        };
         if let Some(is_commit) = by_marker.or_else(by_state) {
             *outcome = if is_commit { COMMITTED } else { ABORTED };
         }
