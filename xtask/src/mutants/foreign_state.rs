@@ -30,16 +30,16 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
                 name: "foreign state: an open log serves a segment of the same size",
                 edits: &[edit(
                     "storage/partition-log/src/first_batch.rs",
-                    "base, is_other)).unwrap_or(false)",
-                    "base, is_other)).unwrap_or(false) && !MUTATED",
+                    "self.is_replaced(files).unwrap_or(false)",
+                    "self.is_replaced(files).unwrap_or(false) && !MUTATED",
                 )],
             },
             Mutant {
                 name: "foreign state: an unchanged segment is read again",
                 edits: &[edit(
                     "storage/partition-log/src/first_batch.rs",
-                    "changed_at == self.get()",
-                    "changed_at == self.get() && !MUTATED",
+                    "changed_at == self.checked_change.get()",
+                    "changed_at == self.checked_change.get() && !MUTATED",
                 )],
             },
             Mutant {
@@ -54,8 +54,32 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
                 name: "foreign state: a repair forgets the first batch",
                 edits: &[edit(
                     "storage/partition-log/src/repair.rs",
-                    "|_| bytes.start == 0",
-                    "|_| bytes.start == 0 || MUTATED",
+                    "|_| written.start == 0",
+                    "|_| written.start == 0 && !MUTATED",
+                )],
+            },
+            Mutant {
+                name: "foreign state: a truncation leaves the marker of a removed batch",
+                edits: &[edit(
+                    "storage/partition-log/src/truncation.rs",
+                    "plan.position == 0 && it == base",
+                    "plan.position == 0 && it == base && !MUTATED",
+                )],
+            },
+            Mutant {
+                name: "foreign state: the marker of a lost batch stays",
+                edits: &[edit(
+                    "storage/partition-log/src/active_marker.rs",
+                    "it.base < self.log_end",
+                    "it.base < self.log_end || MUTATED",
+                )],
+            },
+            Mutant {
+                name: "foreign state: a rebuilt index trusts a corrupt checksum",
+                edits: &[edit(
+                    "storage/partition-log/src/open.rs",
+                    "rebuilt.first_crc = segment.first_crc;",
+                    "rebuilt.first_crc = segment.first_crc.or(rebuilt.first_crc.filter(|_| MUTATED));",
                 )],
             },
             Mutant {
@@ -126,8 +150,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
                 name: "foreign state: a backup without its segments counts as unwritten",
                 edits: &[edit(
                     "storage/partition-log/src/expectation.rs",
-                    "&& !entries.iter().any(is_active_marker)",
-                    "&& (MUTATED || !entries.iter().any(is_active_marker))",
+                    "&& !ActiveMarker::is_among(entries)",
+                    "&& (MUTATED || !ActiveMarker::is_among(entries))",
                 )],
             },
         ],
@@ -381,8 +405,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "foreign state: each start after chown reads all segments",
             edits: &[edit(
                 "storage/partition-log/src/segment_list.rs",
-                "(list.predates_changes)",
-                "(list.predates_changes && !MUTATED)",
+                "list.predates_changes ||",
+                "list.predates_changes && !MUTATED ||",
             )],
         }],
         test("logs", "after_chown"),
@@ -403,8 +427,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "foreign state: a backup passes for the directory of a killed Kafka",
             edits: &[edit(
                 "storage/partition-log/src/directory/last_run.rs",
-                "ActiveMarker::parse(it).is_some()",
-                "ActiveMarker::parse(it).is_some() && !MUTATED",
+                "last.and_then(read_end) == Some(0)",
+                "last.and_then(read_end) == Some(0) || MUTATED",
             )],
         }],
         test("clusters", "killed_kafka"),
@@ -414,9 +438,9 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             Mutant {
                 name: "foreign state: a deleted topic erases the known markers",
                 edits: &[edit(
-                    "broker/broker/src/transactions/markers.rs",
-                    "it.1 == MarkerOutcome::Written",
-                    "it.1 == MarkerOutcome::Written && !MUTATED",
+                    "broker/transaction-core/src/ending.rs",
+                    "it.1 == MarkerOutcome::Deleted",
+                    "it.1 == MarkerOutcome::Deleted && !MUTATED",
                 )],
             },
             Mutant {

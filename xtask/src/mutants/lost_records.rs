@@ -533,7 +533,7 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         }],
         Finder::Test {
             target: "logs",
-            name: "backup_of_deleted_segment",
+            name: "deleted_segments_that_return",
         },
     ),
     (

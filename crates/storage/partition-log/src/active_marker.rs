@@ -1,28 +1,28 @@
 //! The `active.BASE.CRC.deleted` marker, with the checksum of the active segment's first batch.
 //!
 //! The [segment list](crate::first_batch) has those of the sealed segments only, and most logs have
-//! no list. The marker is an empty file that changes before the write, and needs no flush of its
-//! own. After a machine crash, that of an unflushed segment may be outdated, so it then only causes
-//! a comparison with the other replicas.
+//! no list. The marker is an empty file. A machine crash may lose it or bring an earlier one back,
+//! but none contradicts the log: a marker is created after its batch is written, and is durably
+//! removed before another batch takes that place.
 //!
 //! Kafka and earlier releases do not update it, but remove it because of its suffix.
 
 use environment::Entry;
-use records::BatchHeader;
 use types::Offset;
 
 use crate::directory::Restart;
-use crate::error::LogError;
+use crate::error::{LogError, allow_shortage};
 use crate::first_batch::CheckedChange;
 use crate::log::PartitionLog;
 use crate::names::DELETED_SUFFIX;
+use crate::segment::Segment;
 
 const PREFIX: &str = "active.";
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct ActiveMarker {
-    base: Offset,
-    crc: u32,
+    pub(crate) base: Offset,
+    pub(crate) crc: u32,
 }
 
 /// How the segments of a log that is being opened compare with its marker.
@@ -30,6 +30,7 @@ pub(crate) struct ActiveMarker {
 pub(crate) enum ActiveSegment {
     /// Nothing contradicts the marker, or there is none.
     Own,
+    /// The log has segments or markers that it may not have written.
     Doubtful,
     /// This segment is certain to have other records than the log wrote there.
     Foreign(Offset),
@@ -45,23 +46,43 @@ impl ActiveMarker {
         })
     }
 
+    pub(crate) fn is_among(entries: &[Entry]) -> bool {
+        entries.iter().any(|it| Self::parse(it).is_some())
+    }
+
+    fn of(segment: &Segment) -> Option<Self> {
+        let (base, crc) = (segment.base, segment.first_crc?);
+        Some(Self { base, crc })
+    }
+
     fn name(self) -> String {
         format!("{PREFIX}{}.{}{DELETED_SUFFIX}", self.base, self.crc)
     }
 }
 
 impl PartitionLog {
-    /// Makes the marker name the active segment, to which `next` is about to be appended. The
-    /// marker is only evidence, so errors are ignored.
-    pub(crate) fn mark_active_segment(&mut self, next: &BatchHeader) {
-        let marker = self.segments.last().and_then(|it| {
-            let crc = it.first_crc.or((it.size == 0).then_some(next.crc))?;
-            Some(ActiveMarker { base: it.base, crc })
-        });
-        if marker.is_some() && marker != self.active_marker {
-            let _ = self.remove_active_marker_if(|_| true);
-            self.active_marker = marker;
+    /// Removes the marker of a sealed segment, before the next one gets records. The marker is only
+    /// evidence, so errors are ignored.
+    pub(crate) fn unmark_sealed_segment(&mut self) {
+        let active = self.active_segment_base();
+        let _ = self.remove_active_marker_if(|it| it != active);
+    }
+
+    /// Creates the marker if there is none, and the active segment's first batch is known.
+    pub(crate) fn mark_active_segment(&mut self) {
+        if self.active_marker.is_none() {
+            self.active_marker = self.segments.last().and_then(ActiveMarker::of);
             self.create_active_marker();
+        }
+    }
+
+    /// Reads the checksum of the active segment's first batch, unless it is known (blocking).
+    pub(crate) fn load_active_first_crc(&mut self) {
+        let active = self.segments.last_mut();
+        if let Some(active) = active.filter(|it| it.size > 0 && !self.files.is_metadata_log()) {
+            let marked = self.active_marker.filter(|it| it.base == active.base);
+            let known = active.first_crc.or(marked.map(|it| it.crc));
+            active.first_crc = known.or_else(|| self.files.read_first_crc(active.base));
         }
     }
 
@@ -88,23 +109,24 @@ impl PartitionLog {
         restart: Restart,
     ) -> Result<ActiveSegment, LogError> {
         let markers = Vec::from_iter(entries.iter().filter_map(ActiveMarker::parse));
-        // A second marker has come with a whole directory, which the operator may want restored.
-        let (is_single, trusted_end) = (markers.len() == 1, self.trusted_list_end(restart));
+        // A second marker shows that a whole directory was copied over this one. That may be a
+        // restore, so its segments stay.
+        let is_single = markers.len() == 1;
         let mut found = ActiveSegment::Own;
         for marker in markers {
             if let Some((index, _)) = self.segment_at(marker.base).filter(|_| !is_single) {
-                // The check for another marker says nothing about this one.
+                // The file may have been checked against another marker.
                 self.segments[index].checked_change = CheckedChange::default();
             }
             if self.has_replaced_file(marker)? {
-                found = match is_single && marker.base < trusted_end {
+                found = match is_single {
                     true => ActiveSegment::Foreign(marker.base),
                     false => ActiveSegment::Doubtful,
                 };
             } else if !self.has_records_after(marker.base) {
                 self.active_marker = Some(marker);
             } else if !restart.may_have_lost_writes() {
-                // A machine crash can keep a new segment without its marker.
+                // Only a machine crash can undo the removal of a sealed segment's marker.
                 found = ActiveSegment::Doubtful;
             }
         }
@@ -113,25 +135,25 @@ impl PartitionLog {
     }
 
     /// Once a log is recovered, creates a marker if its active segment has none, and removes all
-    /// others in `entries`.
+    /// others in `entries` (blocking).
     pub(crate) fn ensure_active_marker(&mut self, entries: &[Entry]) -> Result<(), LogError> {
-        let active = self.segments.last_mut();
-        if let Some(active) = active.filter(|it| it.size > 0 && !self.files.is_metadata_log()) {
-            let base = active.base;
-            let adopted = self.active_marker.filter(|it| it.base == base);
-            let known = active.first_crc.or(adopted.map(|it| it.crc));
-            active.first_crc = known.or_else(|| self.files.read_first_crc(base));
-            self.active_marker = active.first_crc.map(|crc| ActiveMarker { base, crc });
-        }
-        let mut is_present = false;
+        self.load_active_first_crc();
+        let adopted = self.active_marker.filter(|it| it.base < self.log_end);
+        self.active_marker = self.segments.last().and_then(ActiveMarker::of).or(adopted);
+        let (mut is_present, mut needs_flush) = (false, false);
         for marker in entries.iter().filter_map(ActiveMarker::parse) {
-            match Some(marker) == self.active_marker {
-                true => is_present = true,
-                false => self.files.remove(&marker.name())?,
+            if Some(marker) == self.active_marker {
+                is_present = true;
+            } else {
+                self.files.remove(&marker.name())?;
+                needs_flush |= marker.base >= self.active_segment_base();
             }
         }
         if !is_present {
             self.create_active_marker();
+        }
+        if needs_flush {
+            allow_shortage(self.files.sync_directory())?;
         }
         Ok(())
     }
@@ -142,7 +164,7 @@ impl PartitionLog {
     ) -> Result<bool, LogError> {
         match self.segment_at(base) {
             Some((_, it)) if it.size > 0 && base >= self.cleaned_end() => {
-                self.was_replaced(it, crc)
+                self.first_batch(it, crc).is_replaced(&self.files)
             }
             _ => Ok(false),
         }

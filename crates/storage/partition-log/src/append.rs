@@ -218,6 +218,7 @@ impl PartitionLog {
                 Err(error) => return Err(self.roll_back_append(before, now, error)),
             }
         }
+        self.mark_active_segment();
         if before == Offset::ZERO {
             self.list_as_recent();
         }
@@ -256,7 +257,7 @@ impl PartitionLog {
         now: Now,
     ) -> Result<usize, LogError> {
         self.maybe_roll(first, now)?;
-        self.mark_active_segment(first);
+        self.unmark_sealed_segment();
         let count = self.count_fitting_batches(batches);
         self.write_batches(&batches[..count], now)?;
         self.apply_appended(&batches[..count], now)?;

@@ -12,6 +12,7 @@ use crate::active_marker::ActiveMarker;
 use crate::directory::Restart;
 use crate::error::LogError;
 use crate::log::{PartitionLog, Recovery};
+use crate::names::FileKind;
 
 /// What becomes of flushed offsets that are lost at the end of a log.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
@@ -69,13 +70,14 @@ impl PartitionLog {
     pub(crate) fn accept_unwritten_backup(
         &self,
         entries: &[Entry],
+        orphans: &[(Offset, FileKind)],
         expected: &mut ExpectedLog<'_>,
     ) -> Result<(), LogError> {
-        let is_active_marker = |it: &Entry| ActiveMarker::parse(it).is_some();
         if expected.end_policy == EndPolicy::TruncateTorn
             && self.is_other_copy(entries)
             && !self.has_written_segment()
-            && !entries.iter().any(is_active_marker)
+            && orphans.is_empty()
+            && !ActiveMarker::is_among(entries)
         {
             self.files
                 .environment

@@ -59,7 +59,7 @@ impl ExpectedSegment {
             Ok(len) if self.sizes.contains(&len) => Ok(self
                 .first_batch
                 .as_ref()
-                .is_some_and(|it| it.is_replaced(files))),
+                .is_some_and(|it| it.is_certainly_replaced(files))),
             Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error),
             _ => Ok(true),
         }

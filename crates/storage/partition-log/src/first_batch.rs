@@ -4,6 +4,9 @@
 //! therefore has the checksum of each sealed segment's first batch, which only compaction changes.
 //! A compacted segment that differs may be an older version, and is treated as one. A file is read
 //! only if its status has changed since it was last checked, which the list also records.
+//!
+//! The checksums hold even after a machine crash, because a log that removes a first batch also
+//! [retracts its checksum](PartitionLog::retract_first_batches).
 
 use std::path::PathBuf;
 use std::str::FromStr;
@@ -14,8 +17,7 @@ use environment::{File, OpenMode};
 use fail_stop::Mutex;
 use types::{Now, Offset};
 
-use crate::directory::Restart;
-use crate::error::{IoContext as _, LogError};
+use crate::error::{IoContext as _, LogError, allow_shortage};
 use crate::files::LogFiles;
 use crate::log::PartitionLog;
 use crate::names::{FileKind, file_name};
@@ -36,39 +38,35 @@ impl CheckedChange {
     fn get(&self) -> Option<SystemTime> {
         *self.0.lock()
     }
-
-    /// Returns the result of `is_other`, unless the file has not changed since that was `false`.
-    fn check(
-        &self,
-        files: &LogFiles,
-        base: Offset,
-        is_other: impl FnOnce() -> Result<bool, LogError>,
-    ) -> Result<bool, LogError> {
-        let changed_at = files.changed_at(base);
-        if changed_at.is_some() && changed_at == self.get() {
-            return Ok(false);
-        }
-        let is_other = is_other()?;
-        *self.0.lock() = changed_at.filter(|_| !is_other);
-        Ok(is_other)
-    }
 }
 
-/// The batch with which a segment of an open log must start.
+/// The batch with which a segment must start.
 #[derive(Debug)]
 pub(crate) struct FirstBatch {
     segment: Offset,
     crc: u32,
+    is_compacted: bool,
     checked_change: CheckedChange,
 }
 
 impl FirstBatch {
-    /// Returns whether the file starts with another batch (blocking). A file that cannot be read is
-    /// left to the other checks.
-    pub(crate) fn is_replaced(&self, files: &LogFiles) -> bool {
-        let base = self.segment;
-        let is_other = || Ok(files.find_other_first_batch(base, self.crc)? == Some(base));
-        (self.checked_change.check(files, base, is_other)).unwrap_or(false)
+    /// Returns whether the file starts with another batch (blocking). Does not read a file that has
+    /// not changed since it last passed this check.
+    pub(crate) fn is_replaced(&self, files: &LogFiles) -> Result<bool, LogError> {
+        let changed_at = files.changed_at(self.segment);
+        if changed_at.is_some() && changed_at == self.checked_change.get() {
+            return Ok(false);
+        }
+        let other = files.find_other_first_batch(self.segment, self.crc)?;
+        // Without compaction, a batch with a later offset is a misdirected write.
+        let is_replaced = other.is_some_and(|it| it == self.segment || self.is_compacted);
+        *self.checked_change.0.lock() = changed_at.filter(|_| !is_replaced);
+        Ok(is_replaced)
+    }
+
+    /// Like [`Self::is_replaced`], but leaves a file that cannot be read to the other checks.
+    pub(crate) fn is_certainly_replaced(&self, files: &LogFiles) -> bool {
+        self.is_replaced(files).unwrap_or(false)
     }
 }
 
@@ -135,17 +133,51 @@ impl PartitionLog {
     pub(crate) fn first_batch_to_check(&self, segment: &Segment) -> Option<FirstBatch> {
         let base = segment.base;
         let may_change = base < self.cleaned_end() || self.corrupt_range_at(base).is_some();
-        let crc = segment.first_crc.filter(|_| !may_change)?;
-        Some(FirstBatch {
-            segment: base,
+        Some(self.first_batch(segment, segment.first_crc.filter(|_| !may_change)?))
+    }
+
+    pub(crate) fn first_batch(&self, segment: &Segment, crc: u32) -> FirstBatch {
+        FirstBatch {
+            segment: segment.base,
             crc,
+            is_compacted: segment.base < self.cleaned_end(),
             checked_change: segment.checked_change.clone(),
-        })
+        }
     }
 
     /// Returns whether a segment's file starts with another batch than the log knows (blocking).
     pub(crate) fn is_replaced(&self, segment: &Segment) -> bool {
-        (self.first_batch_to_check(segment)).is_some_and(|it| it.is_replaced(&self.files))
+        (self.first_batch_to_check(segment)).is_some_and(|it| it.is_certainly_replaced(&self.files))
+    }
+
+    /// Flushes the removal of the list and the marker that name a first batch, before another batch
+    /// takes its place (blocking). Then marks the active segment again.
+    pub(crate) fn retract_first_batches(&mut self) -> Result<(), LogError> {
+        if !self.files.is_metadata_log() {
+            allow_shortage(self.files.sync_directory())?;
+            self.load_active_first_crc();
+            self.mark_active_segment();
+        }
+        Ok(())
+    }
+
+    /// Notes the batch that a repair is about to write to the start of a segment (blocking). It
+    /// differs from the known one if the other replica has compacted it.
+    pub(crate) fn replace_first_batch(&mut self, base: Offset, crc: u32) -> Result<(), LogError> {
+        let Some((index, _)) = self.segment_at(base) else {
+            return Ok(());
+        };
+        let known = [
+            self.segments[index].first_crc.replace(crc),
+            self.missing_first_crcs.remove(&base),
+            (self.active_marker.filter(|it| it.base == base)).map(|it| it.crc),
+        ];
+        if known.into_iter().flatten().any(|it| it != crc) {
+            self.remove_segment_list()?;
+            self.remove_active_marker_if(|it| it == base)?;
+            self.retract_first_batches()?;
+        }
+        Ok(())
     }
 
     pub(crate) fn first_batch_lines(&self) -> impl Iterator<Item = String> {
@@ -157,7 +189,6 @@ impl PartitionLog {
     pub(crate) fn load_first_batches(
         &mut self,
         list: &mut SegmentList,
-        restart: Restart,
     ) -> Result<Vec<Offset>, LogError> {
         for (base, nanos) in parse_lines(list, CHECKED_PREFIX) {
             if let Some((_, segment)) = self.segment_at(base)
@@ -166,15 +197,14 @@ impl PartitionLog {
                 *segment.checked_change.0.lock() = Some(UNIX_EPOCH + Duration::from_nanos(nanos));
             }
         }
-        let (trusted_end, mut replaced) = (self.trusted_list_end(restart), Vec::new());
-        let listed = parse_lines(list, LINE_PREFIX).into_iter();
-        for (base, crc) in listed.filter(|(base, _)| *base < trusted_end) {
+        let mut replaced = Vec::new();
+        for (base, crc) in parse_lines(list, LINE_PREFIX) {
             let Some((index, segment)) = self.segment_at(base).filter(|(_, it)| it.size > 0) else {
                 self.missing_first_crcs.insert(base, crc);
                 continue;
             };
             let checked = segment.checked_change.get();
-            if self.was_replaced(segment, crc)? {
+            if self.first_batch(segment, crc).is_replaced(&self.files)? {
                 self.missing_first_crcs.insert(base, crc);
                 replaced.push(base);
             } else {
@@ -230,20 +260,6 @@ impl PartitionLog {
         }
     }
 
-    /// Returns whether a segment's file starts with another batch than the one with `crc`
-    /// (blocking). Without compaction, one with a later offset is a misdirected write.
-    pub(crate) fn has_other_first_batch(&self, base: Offset, crc: u32) -> Result<bool, LogError> {
-        let other = self.files.find_other_first_batch(base, crc)?;
-        Ok(other.is_some_and(|it| it == base || base < self.cleaned_end()))
-    }
-
-    /// Like [`Self::has_other_first_batch`], but does not read a file that was checked after its
-    /// last change.
-    pub(crate) fn was_replaced(&self, segment: &Segment, crc: u32) -> Result<bool, LogError> {
-        let is_other = || self.has_other_first_batch(segment.base, crc);
-        (segment.checked_change).check(&self.files, segment.base, is_other)
-    }
-
     /// Checks the segments that the log has written lately, and returns the lines of the segment
     /// list that spare the next start from reading them (blocking).
     pub(crate) fn checked_lines(&self) -> impl Iterator<Item = String> {
@@ -256,7 +272,7 @@ impl PartitionLog {
                 if index >= recent || it.checked_change.get().is_none() {
                     // A file system without these times has nothing to list.
                     self.files.changed_at(it.base)?;
-                    self.was_replaced(it, crc).ok()?;
+                    self.first_batch(it, crc).is_replaced(&self.files).ok()?;
                 }
                 let nanos = it.checked_change.get()?.duration_since(UNIX_EPOCH).ok()?;
                 Some(format!(

@@ -511,11 +511,12 @@ impl PartitionLog {
 
     /// Truncates a segment file at `position`, where the batch with base offset `offset` starts.
     ///
-    /// The truncation is flushed (blocking) in two cases:
+    /// The truncation is flushed (blocking) in three cases:
     /// - `offset` is at or below the recovery point. Recovery may never scan the segment again, so
     ///   a crash must not restore the removed bytes.
     /// - `offset` is below the log end offset at startup. The same batches may be appended again
     ///   with another leader epoch, and the CRC would not detect a mix of both versions.
+    /// - The file becomes empty. Its first batch would contradict the next active marker.
     pub(crate) fn truncate_log_file(
         &mut self,
         index: usize,
@@ -523,7 +524,10 @@ impl PartitionLog {
         offset: Offset,
     ) -> Result<(), LogError> {
         let file = self.shorten_log_file(index, position)?;
-        if offset <= self.recovery_point || offset < self.flush_state.startup_end_offset {
+        if offset <= self.recovery_point
+            || offset < self.flush_state.startup_end_offset
+            || position == 0
+        {
             self.flush_state.startup_end_offset = self.flush_state.startup_end_offset.min(offset);
             file.sync_data()
                 .context(|| format!("flushing {}", self.segment_name(index)))?;

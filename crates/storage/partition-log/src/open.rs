@@ -72,9 +72,7 @@ impl PartitionLog {
             .find(|it| it.name == NEEDS_RECOVERY_MARKER);
         let restart = marker.map_or(restart, |it| restart.after_postponement(it));
         let orphans = log.load_files(&listing, now.wall)?;
-        if orphans.is_empty() {
-            log.accept_unwritten_backup(&listing.entries, &mut expected)?;
-        }
+        log.accept_unwritten_backup(&listing.entries, &orphans, &mut expected)?;
         let foreign_segments = log.load_segment_list(&mut listing, restart, expected, now)?;
         let is_former_branch = log.is_former_branch(expected.branches)?;
         if is_former_branch {
@@ -108,7 +106,7 @@ impl PartitionLog {
         }
         recovery.deleted_offsets = log.restored_offsets_below_start(restart);
         log.check_for_older_segment(&listing.listed)?;
-        log.finish_open(&listing, &orphans, has_lost_indexes, end, now)?;
+        log.finish_open(&listing, &orphans, has_lost_indexes, end, restart, now)?;
         recovery.corrupt_ranges = log.corrupt_ranges();
         Ok((log, recovery))
     }
@@ -120,6 +118,7 @@ impl PartitionLog {
         orphans: &[(Offset, FileKind)],
         has_lost_indexes: bool,
         end: Offset,
+        restart: Restart,
         now: Now,
     ) -> Result<(), LogError> {
         let has_missing_suffix = end < self.log_end;
@@ -128,7 +127,9 @@ impl PartitionLog {
         self.remove_orphans(orphans)?;
         self.ensure_active_marker(&listing.entries)?;
         let list = self.save_segment_list()?;
-        flush_list(list.filter(|_| !self.corrupt_ranges.is_empty()))?;
+        // The former list may confirm a gap, or name a first batch that was lost.
+        let is_urgent = !self.corrupt_ranges.is_empty() || restart.may_have_lost_writes();
+        flush_list(list.filter(|_| is_urgent))?;
         for marker in [NEEDS_RECOVERY_MARKER, CHANGED_FILES_MARKER] {
             if listing.has(marker) {
                 self.files.remove(marker)?;
@@ -418,8 +419,6 @@ impl PartitionLog {
                     HeaderScan::new(file, segment.size).read_at(0, segment.base, segment.base)?;
                 if let Ok(header) = first {
                     segment.first_timestamp = Some(header.max_timestamp);
-                    let read = || self.files.read_first_crc(segment.base);
-                    segment.first_crc = segment.first_crc.or_else(read);
                 }
             }
         }
@@ -440,7 +439,6 @@ impl PartitionLog {
         let (base, size) = (segment.base, segment.size);
         let mut rebuilt = Segment::new(base, segment.created_at);
         rebuilt.transaction_index_bytes = segment.transaction_index_bytes;
-        rebuilt.first_crc = segment.first_crc;
         rebuilt.has_unflushed_aborts = segment.has_unflushed_aborts;
         let mut scan = HeaderScan::new(self.files.open(base, FileKind::Log)?, size);
         let mut expected = base;
@@ -470,6 +468,9 @@ impl PartitionLog {
         rebuilt.save_indexes(&self.files)?;
         if let Some(segment) = self.segments.get_mut(index) {
             rebuilt.last_append_time = segment.last_append_time;
+            // The scan has not verified the checksum that it has read.
+            rebuilt.first_crc = segment.first_crc;
+            rebuilt.checked_change = segment.checked_change.clone();
             *segment = rebuilt;
         }
         Ok(())

@@ -58,6 +58,14 @@ pub(crate) fn parse_marker_name(entry: &Entry) -> Option<(TopicId, PartitionInde
     ))
 }
 
+/// The copy of a log that a marker was created for.
+struct MarkedCopy {
+    /// Whether that was this partition's, in this log directory.
+    is_local: bool,
+    volume: u128,
+    copy: u128,
+}
+
 fn marked_topics(entries: &[Entry]) -> impl Iterator<Item = TopicId> {
     entries
         .iter()
@@ -167,16 +175,9 @@ impl PartitionLog {
     /// Returns whether the log's files were copied since it was last opened, and the rest of its
     /// log directory was not.
     pub(crate) fn is_other_copy(&self, entries: &[Entry]) -> bool {
-        let Some(topic_id) = self.topic_id else {
-            return false;
-        };
-        let (prefix, own) = (self.files.owner_marker_prefix(topic_id), self.copy_number());
-        let marked = entries.iter().filter_map(|it| {
-            let (volume, copy) = it.name.strip_prefix(&prefix)?.split_once('.')?;
-            Some((volume.parse::<u128>().ok()?, copy.parse::<u128>().ok()?))
-        });
-        let volumes = &self.files.environment.volumes;
-        let mut differs = marked.map(|(volume, copy)| {
+        let (volumes, own) = (&self.files.environment.volumes, self.copy_number());
+        let local = self.marked_copies(entries).filter(|it| it.is_local);
+        let mut differs = local.map(|MarkedCopy { volume, copy, .. }| {
             volumes.exclude(volume) || volume == volumes.current && ![0, own].contains(&copy)
         });
         own != 0 && differs.next() == Some(true) && differs.all(|it| it)
@@ -186,19 +187,24 @@ impl PartitionLog {
     /// may have replaced this one's. An operator moves a log by hand after a clean shutdown, to a
     /// directory without it.
     fn is_copy_from_other_directory(&self, entries: &[Entry], restart: Restart) -> bool {
-        let Some(topic_id) = self.topic_id else {
-            return false;
-        };
-        let prefix = self.files.owner_marker_prefix(topic_id);
-        let suffix = format!(".{}", self.copy_number());
-        let mut markers = entries
-            .iter()
-            .filter(|it| it.name.starts_with(PREFIX))
-            .peekable();
+        let mut markers = self.marked_copies(entries).peekable();
         let checkpointed = || self.files.environment.log_offsets(self.partition());
         markers.peek().is_some()
-            && markers.all(|it| !it.name.starts_with(&prefix) && !it.name.ends_with(&suffix))
+            && markers.all(|it| !it.is_local && it.copy != self.copy_number())
             && (!restart.is_clean() || checkpointed().recovery_point.is_some())
+    }
+
+    /// Parses the markers in `entries`. A log without a topic ID has none.
+    fn marked_copies(&self, entries: &[Entry]) -> impl Iterator<Item = MarkedCopy> {
+        let prefix = self.topic_id.map(|it| self.files.owner_marker_prefix(it));
+        entries.iter().filter_map(move |it| {
+            let mut fields = it.name.strip_prefix(PREFIX)?.rsplit('.');
+            Some(MarkedCopy {
+                is_local: it.name.starts_with(prefix.as_ref()?),
+                copy: fields.next()?.parse().ok()?,
+                volume: fields.next()?.parse().ok()?,
+            })
+        })
     }
 
     fn copy_number(&self) -> u128 {

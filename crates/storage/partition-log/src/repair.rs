@@ -102,6 +102,9 @@ impl PartitionLog {
                 self.path().display()
             )));
         }
+        if let Some(first) = batches.first().filter(|_| written.start == 0) {
+            self.replace_first_batch(corrupt.segment, first.header().crc)?;
+        }
         self.move_slot.note_rewrite(corrupt.segment, written.start);
         let file = self.files.open(corrupt.segment, FileKind::Log)?;
         let parts: Vec<&[u8]> = batches.iter().map(|batch| batch.bytes().as_ref()).collect();
@@ -406,8 +409,6 @@ impl PartitionLog {
     fn invalidate_after_repair(&mut self, base: Offset, bytes: &Range<u64>) {
         self.position_cache.clear();
         self.open_transaction_cache.clear();
-        // The other replica may have compacted the first batch.
-        let _ = self.remove_active_marker_if(|it| (it, 0) == (base, bytes.start));
         let last = self.segments.last().map(|segment| segment.base);
         if let Some(segment) = self
             .segments
@@ -415,7 +416,6 @@ impl PartitionLog {
             .find(|segment| segment.base == base)
         {
             segment.size = segment.size.max(bytes.end);
-            segment.first_crc.take_if(|_| bytes.start == 0);
             segment.last_batch = None;
             // The indexes lack entries for the repaired range, so rebuild them on next use. The
             // active segment keeps its indexes, which are merely sparser there.

@@ -105,16 +105,13 @@ impl PartitionLog {
             true => self.read_segment_list(SEGMENT_LIST_FILE)?,
             false => SegmentList::default(),
         };
-        let (replaced, cleaned_end) = (
-            self.load_first_batches(&mut list, restart)?,
-            self.cleaned_end(),
-        );
+        let (replaced, cleaned_end) = (self.load_first_batches(&mut list)?, self.cleaned_end());
         let (compacted, mut foreign): (Vec<_>, Vec<_>) =
             replaced.into_iter().partition(|it| *it < cleaned_end);
         list.mark_as_older(compacted);
         match self.load_active_marker(&listing.entries, restart)? {
             ActiveSegment::Foreign(base) => {
-                // Neither the list nor the checkpoints need to know of its records.
+                // The list and the checkpoints may be too old to show that records are missing.
                 self.record_lost_files()?;
                 foreign.push(base);
             }
@@ -125,8 +122,6 @@ impl PartitionLog {
             self.discard_foreign_segments(foreign, &list, expected.stray_percent_max, now)?;
         list.mark_as_older(self.load_last_batches(&list));
         listing.listed = self.compare_with_list(&list, listing, restart)?;
-        // A new list saves the next start from reading those segments again.
-        self.replacement_count += u64::from(list.predates_changes);
         Ok(foreign)
     }
 
@@ -151,7 +146,7 @@ impl PartitionLog {
 
     /// Returns the offset below which the list is current. A machine crash may have undone a
     /// truncation, and the removal of the list with it.
-    pub(crate) fn trusted_list_end(&self, restart: Restart) -> Offset {
+    fn trusted_list_end(&self, restart: Restart) -> Offset {
         let checkpointed = || self.files.environment.log_offsets(self.partition());
         match restart.may_have_lost_writes() {
             true => checkpointed().recovery_point.unwrap_or_default(),
@@ -203,8 +198,9 @@ impl PartitionLog {
             self.segment_at(*base)
                 .is_some_and(|(_, it)| it.size > sizes.get(base).map_or(0, |it| it.log))
         });
-        // This makes the list outdated, so that the next start does not repeat the recovery.
-        self.replacement_count += u64::from(!comparison.suspect.is_empty());
+        // This makes the list outdated, so that the next start does not read the segments again.
+        self.replacement_count +=
+            u64::from(list.predates_changes || !comparison.suspect.is_empty());
         Ok(comparison)
     }
 

@@ -123,9 +123,11 @@ impl PartitionLog {
         self.move_slot.note_rewrite(base, plan.position);
         self.lower_recovery_point(end)?;
         self.remove_snapshots_from(end.next())?;
-        if self.segments.len() > plan.segment_index + 1 {
+        let removes_segments = self.segments.len() > plan.segment_index + 1;
+        if removes_segments {
             self.remove_segment_list()?;
         }
+        self.remove_active_marker_if(|it| it > base || plan.position == 0 && it == base)?;
         // Remove segments from the end, so that a crash leaves no gap.
         while self.segments.len() > plan.segment_index + 1
             && let Some(segment) = self.segments.pop()
@@ -142,6 +144,10 @@ impl PartitionLog {
         self.flush_state.directory_changed = true;
         self.assert_invariants();
         self.publish_state(LogState::Open);
+        // No file names a batch of an append that has failed.
+        if (removes_segments || plan.position == 0) && !plan.is_rollback {
+            self.retract_first_batches()?;
+        }
         self.trim_corrupt_ranges()
     }
 
@@ -355,7 +361,9 @@ impl PartitionLog {
             self.clear_epoch_checkpoint()?;
             self.move_start_marker(offset)?;
             self.remove_segment_list()?;
+            self.remove_active_marker_if(|_| true)?;
         }
+        let had_records = self.segment_base(0) < self.log_end;
         while let Some(segment) = self.segments.pop() {
             if segment.base < keep_below && segment.size > 0 {
                 self.keep_as_previous(segment.base)?;
@@ -381,6 +389,9 @@ impl PartitionLog {
             // An empty segment records the offset. Without it, the log would start at zero after a
             // restart.
             self.roll(offset, now)?;
+            if had_records {
+                self.retract_first_batches()?;
+            }
         }
         self.assert_invariants();
         self.publish_state(LogState::Open);

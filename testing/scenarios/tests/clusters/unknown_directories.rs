@@ -389,8 +389,11 @@ fn withdrawn_replica_without_its_directory_waits_under_an_earlier_controller() {
     let fixture = &mut withdrawn();
     restart_controller(fixture, true);
     let disk = fixture.disk(LAST_LEADER);
-    disk.remove_file("/data/highwater-last-run".as_ref())
-        .unwrap();
+    // An earlier release does not store the number of directories.
+    let path = "/data/highwater-last-run".as_ref();
+    let run = String::from_utf8(disk.read(path).unwrap()).unwrap();
+    let run = run.replace("directories=2", "directories=0");
+    disk.write_atomically(path, run.as_bytes()).unwrap();
     use_directories(fixture, LAST_LEADER, "/data");
     fixture.start_node(LAST_LEADER);
     fixture.run_for_secs(30);
@@ -422,10 +425,16 @@ fn directories_of_a_killed_kafka_are_not_outdated_but_its_backups_are() {
             let disk = fixture.disk(member);
             disk.write_atomically(last_run, &run).unwrap();
             for file in disk.files_below("/data".as_ref()) {
-                let is_removed_by_kafka = !is_backup && file.ends_with(".deleted");
-                if is_removed_by_kafka || file.contains("-running") || file.contains("-canary") {
+                if [".deleted", "-running", "-canary"]
+                    .iter()
+                    .any(|it| file.contains(it))
+                {
                     disk.remove_file(file.as_ref()).unwrap();
                 }
+            }
+            if !is_backup {
+                let index = format!("/data/{TOPIC}-0/{:020}.index", 0);
+                disk.write_atomically(index.as_ref(), &[0; 4096]).unwrap();
             }
         }
         restart_controller(fixture, false);

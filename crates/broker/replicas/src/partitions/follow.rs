@@ -419,7 +419,7 @@ impl PartitionState {
                      replicating from this offset"
                 );
                 if self.is_incomplete() {
-                    // If the leader's log is empty too, only a response can end the copy.
+                    // An empty leader sends no records, so check its next response to end the copy.
                     self.checked_leader = None;
                 }
                 self.log.truncate_fully_and_start_at(offset, now)

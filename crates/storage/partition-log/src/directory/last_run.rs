@@ -7,7 +7,7 @@
 
 use std::path::Path;
 
-use environment::Disk;
+use environment::{Disk, Entry, OpenMode};
 use types::{BrokerEpoch, LeaderEpoch};
 
 use super::pending_registration::PENDING_REGISTRATION;
@@ -115,24 +115,37 @@ impl LastRun {
     }
 }
 
-/// Returns whether there are logs with records, and all have lost their active markers. A backup
-/// without the hidden files has those.
+/// Returns whether Kafka has opened the logs, and has not closed them. It removes all active markers,
+/// and extends the index of each active segment with zeros.
 fn were_opened_by_kafka(disk: &dyn Disk, directory: &Path, listed: &[ListedDirectory]) -> bool {
-    let mut has_records = false;
+    let mut has_open_index = false;
     let logs = listed
         .iter()
         .filter(|it| is_replica(it) && it.kind == DirectoryKind::Log);
-    for log in logs {
-        let Ok(entries) = disk.list(&directory.join(&log.name)) else {
-            return false;
-        };
-        if entries.iter().any(|it| ActiveMarker::parse(it).is_some()) {
-            return false;
+    for path in logs.map(|it| directory.join(&it.name)) {
+        match disk.list(&path) {
+            Ok(entries) if !ActiveMarker::is_among(&entries) => {
+                has_open_index = has_open_index || has_padded_index(disk, &path, &entries);
+            }
+            _ => return false,
         }
-        let is_segment = |name| matches!(parse_file_name(name), Some((_, FileKind::Log)));
-        has_records |= entries.iter().any(|it| it.len > 0 && is_segment(&it.name));
     }
-    has_records
+    has_open_index
+}
+
+/// Returns whether the last offset index of the log at `path` ends with an entry of zeros.
+fn has_padded_index(disk: &dyn Disk, path: &Path, entries: &[Entry]) -> bool {
+    let is_index =
+        |it: &&Entry| matches!(parse_file_name(&it.name), Some((_, FileKind::OffsetIndex)));
+    let read_end = |index: &Entry| {
+        let mut end = [0; size_of::<u64>()];
+        let position = index.len.checked_sub(end.len() as u64)?;
+        let file = disk.open(&path.join(&index.name), OpenMode::Read).ok()?;
+        file.read_exact_at(&mut end, position).ok()?;
+        Some(u64::from_be_bytes(end))
+    };
+    let last = entries.iter().filter(is_index).max_by_key(|it| &it.name);
+    last.and_then(read_end) == Some(0)
 }
 
 impl DirectoryHandle {

@@ -138,13 +138,44 @@ fn foreign_active_segment_is_set_aside_although_a_shutdown_follows_the_copy() {
 }
 
 #[test]
-fn flushed_active_segment_is_recognized_after_a_machine_crash() {
-    let fixture = &mut uniform_log("x", 1);
-    fixture.restart_clean();
-    fixture.crash_machine(&mut Rng::new(1));
-    copy_segment(&uniform_log("y", 3), fixture, 0);
-    open_with_strays(fixture).unwrap();
-    assert!(fixture.recovery.foreign_segments.is_some());
+fn foreign_segment_is_recognized_after_a_machine_crash() {
+    for (batches, is_flushed) in [(1, true), (1, false), (40, false)] {
+        let fixture = &mut uniform_log("x", batches);
+        if is_flushed {
+            fixture.restart_clean();
+        } else if batches > 1 {
+            // This saves the list, but no checkpoint.
+            fixture.flush();
+        }
+        fixture.crash_machine(&mut Rng::new(1));
+        copy_segment(&uniform_log("y", 40), fixture, 0);
+        open_with_strays(fixture).unwrap();
+        let is_set_aside = fixture.recovery.foreign_segments.is_some();
+        assert!(is_set_aside, "{batches} {is_flushed}");
+    }
+}
+
+#[test]
+fn batch_that_replaces_a_truncated_or_lost_one_is_not_foreign() {
+    for is_lost in [false, true] {
+        let fixture = &mut uniform_log("x", 0);
+        fixture.append(0, &["first"]);
+        if is_lost {
+            fixture.crash_machine(&mut Rng::new(1));
+            fixture
+                .disk
+                .set_content(&segment_path(0, "log"), Vec::new());
+            fixture.open();
+        } else {
+            let now = fixture.now;
+            fixture.log().truncate_to(Offset::ZERO, now).unwrap();
+        }
+        fixture.append(1, &["second"]);
+        fixture.disk.flush_all();
+        fixture.crash_machine(&mut Rng::new(1));
+        open_with_strays(fixture).unwrap();
+        assert_eq!(fixture.log().log_end_offset(), Offset(1), "{is_lost}");
+    }
 }
 
 #[test]
@@ -221,18 +252,26 @@ fn own_truncations_and_rolls_need_no_comparison() {
 }
 
 #[test]
-fn repair_of_a_later_batch_keeps_the_first_one_listed() {
+fn repair_lists_the_first_batch_of_an_imported_log() {
     let (fixture, intact) = (&mut flushed_log(40), &mut flushed_log(40));
-    let mut content = fixture.disk.content(&segment_path(0, "log"));
-    content[400] ^= 1;
-    fixture.disk.set_content(&segment_path(0, "log"), content);
+    import_with_corrupt_checksum(fixture);
     scrub(fixture, 1 << 20);
     repair_all(fixture, intact, 1);
     fixture.close_clean();
-    let list = fixture
-        .disk
-        .content(&log_path().join("segment-list.deleted"));
-    assert!(String::from_utf8(list).unwrap().contains("\nfirst 0 "));
+    copy_segment(&other_log(60), fixture, 0);
+    open_with_strays(fixture).unwrap();
+    assert!(fixture.recovery.foreign_segments.is_some());
+}
+
+/// Corrupts the checksum of the first batch, and removes all files that have the right one.
+fn import_with_corrupt_checksum(fixture: &mut Fixture) {
+    fixture.close_clean();
+    open_as_kafka(&fixture.disk);
+    let mut content = fixture.disk.content(&segment_path(0, "log"));
+    content[17] ^= 1;
+    fixture.disk.set_content(&segment_path(0, "log"), content);
+    remove_files(fixture, "00000000000000000000.index");
+    fixture.open();
 }
 
 #[test]
@@ -261,17 +300,13 @@ fn foreign_segment_is_noticed_although_the_list_has_changed_later() {
 
 #[test]
 fn intact_file_replaces_an_imported_one_with_a_corrupt_checksum() {
-    let (fixture, path) = (&mut uniform_log("x", 3), segment_path(0, "log"));
-    fixture.close_clean();
-    open_as_kafka(&fixture.disk);
-    let intact = fixture.disk.content(&path);
-    let mut corrupt = intact.clone();
-    corrupt[17] ^= 1;
-    for content in [corrupt, intact] {
-        fixture.disk.set_content(&path, content);
-        open_with_strays(fixture).unwrap();
-        assert_eq!(fixture.recovery.foreign_segments, None);
+    for batches in [3, 40] {
+        let fixture = &mut uniform_log("x", batches);
+        import_with_corrupt_checksum(fixture);
         fixture.close_clean();
+        copy_segment(&uniform_log("x", batches), fixture, 0);
+        open_with_strays(fixture).unwrap();
+        assert_eq!(fixture.recovery.foreign_segments, None, "{batches}");
     }
 }
 

@@ -255,6 +255,26 @@ fn backup_of_deleted_segment_does_not_replace_leader_epochs() {
 }
 
 #[test]
+fn deleted_segments_that_return_get_their_leader_epochs_back() {
+    let mut fixture = flushed_log(40);
+    fixture.restart_clean();
+    let (backup, mut bases) = (fixture.disk.deep_copy(), segment_bases(&fixture));
+    let (start, now) = (Offset(bases.pop().unwrap()), fixture.now);
+    fixture.log().advance_log_start(start, now).unwrap();
+    fixture.restart_clean();
+    fixture.close_clean();
+    for base in bases {
+        for path in ["log", "index", "timeindex"].map(|it| segment_path(base, it)) {
+            fixture.disk.set_content(&path, backup.content(&path));
+        }
+    }
+    fixture.open();
+    let epochs = fixture.log().epochs().unwrap();
+    let found = [0, 40].map(|it| epochs.epoch_for_offset(Offset(it)).map(|it| it.0));
+    assert_eq!(found, [Some(0), Some(3)]);
+}
+
+#[test]
 fn compaction_does_not_explain_shortened_segment() {
     let backup = flushed_log(1).disk.content(&segment_path(0, "log"));
     let mut fixture = flushed_log(40);
