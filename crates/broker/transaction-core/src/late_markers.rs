@@ -114,6 +114,13 @@ impl LateDeliveries {
         decision.is_some_and(|it| delivery != Some(&(it, Delivery::Written)))
     }
 
+    /// Shortens the backoff of `id`, whose producer is waiting for a partition.
+    pub(crate) fn limit_backoff(&mut self, id: &TransactionalId, now: Instant) {
+        if let Some(due_at) = self.by_id.get_mut(id).and_then(|it| it.due_at.as_mut()) {
+            *due_at = (now + BACKOFF_MIN).min(*due_at);
+        }
+    }
+
     /// Returns the positions that the next record of `id` must store.
     pub(crate) fn written(&self, id: &TransactionalId) -> Vec<WrittenLateMarker> {
         (self.by_id.get(id)).map_or_else(Vec::new, |it| it.written.clone())

@@ -207,6 +207,9 @@ impl Transactions {
             step.append(record.into_iter().collect());
             TransactionSuccess::UNCHANGED
         });
+        if response == Err(TransactionError::ConcurrentTransactions) {
+            self.late.limit_backoff(&request.id, step.now.instant);
+        }
         for ticket in tickets {
             step.respond(*ticket, response.clone());
         }

@@ -500,3 +500,16 @@ fn late_marker_is_retried_with_backoff() {
     }
     assert_eq!(attempts, 8);
 }
+
+#[test]
+fn waiting_producer_shortens_the_backoff_of_its_late_marker() {
+    let (mut simulation, _) = commit_without_offline_partition(TransactionVersion::EPOCH_BUMP);
+    simulation.writes_markers = false;
+    let running = simulation.transaction().producer;
+    for _ in 0..8 {
+        simulation.advance(Duration::from_secs(1));
+        let late = simulation.markers.pop().expect("an attempt");
+        simulation.report_marker(&late, MarkerOutcome::Retry);
+        assert!(simulation.add_partition(running, 9).is_err());
+    }
+}
