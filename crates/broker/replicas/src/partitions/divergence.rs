@@ -147,8 +147,9 @@ impl PartitionState {
             tracing::warn!(name: "a follower starts after its leader",
                 partition = %self.log.partition(), from = %leader_start, below = %start,
                 "this replica has deleted records that its leader has, and deletes them everywhere \
-                 once it leads. If you have undone their deletion, stop this broker and move its \
-                 directory of the partition away");
+                 once it leads. That is expected if its retention has run first. If you have \
+                 undone their deletion, stop this broker and move its directory of the partition \
+                 away");
         }
         Ok(())
     }
