@@ -7,8 +7,8 @@ use environment_sim::{Crash, DiskFault, DiskOperation};
 use scenarios::{Fixture, TOPIC, TOPIC_RESOURCE};
 
 use crate::ledger::{
-    SHORT_RETENTION, assert_recovers_with, leader, read_all, recover, set_aside, setups,
-    start_ledger, write,
+    SHORT_RETENTION, assert_recovers_with, leader, read_all, recover, set_aside, set_aside_in,
+    setups, start_ledger, write,
 };
 use crate::volumes::{copy_log, move_log, use_directories};
 
@@ -340,14 +340,17 @@ fn backups_of_deleted_topic_expire_in_every_directory() {
     fixture.delete_topic(TOPIC);
     fixture.create_assigned_topic(TOPIC, &[&[2, 3, 4]], &[]);
     write(fixture, 7);
-    restart_with(fixture, "/b,/data", |_| {});
-    restart_with(fixture, "/b,/data", |it| {
+    let directories = ["/b", "/c", "/data"];
+    restart_with(fixture, &directories.join(","), |_| {});
+    restart_with(fixture, &directories.join(","), |it| {
         let log = format!("/data/{TOPIC}-0");
         it.disk(1).remove_dir_all(log.as_ref()).unwrap();
-        for directory in ["/b", "/data"] {
+        for directory in directories {
             copy_log(it, 1, "/backup", directory);
         }
     });
     assert_recovers_with(fixture, &[7]);
-    fixture.wait_until("the expiry", |it| set_aside(it, 1).is_empty());
+    for directory in directories {
+        fixture.wait_until("the expiry", |it| set_aside_in(it, 1, directory).is_empty());
+    }
 }

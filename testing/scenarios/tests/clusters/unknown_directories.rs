@@ -397,6 +397,9 @@ fn withdrawn_replica_without_its_directory_waits_under_an_earlier_controller() {
     use_directories(fixture, LAST_LEADER, "/data");
     fixture.start_node(LAST_LEADER);
     fixture.run_for_secs(30);
+    // The simulated controller also removes it from the ISR, which a real earlier one does not.
+    let marker = format!("/data/{TOPIC}-0/lost-files");
+    assert!(fixture.disk(LAST_LEADER).exists(marker.as_ref()));
     assert!(!try_write(fixture, 1));
 }
 

@@ -255,7 +255,7 @@ fn backup_of_deleted_segment_does_not_replace_leader_epochs() {
 }
 
 #[test]
-fn deleted_segments_that_return_get_their_leader_epochs_back() {
+fn deleted_segments_that_return_are_recovered() {
     let mut fixture = flushed_log(40);
     fixture.restart_clean();
     let (backup, mut bases) = (fixture.disk.deep_copy(), segment_bases(&fixture));
@@ -269,6 +269,8 @@ fn deleted_segments_that_return_get_their_leader_epochs_back() {
         }
     }
     fixture.open();
+    // Only a scan would restore their aborted transactions.
+    assert!(fixture.recovery.scanned);
     let epochs = fixture.log().epochs().unwrap();
     let found = [0, 40].map(|it| epochs.epoch_for_offset(Offset(it)).map(|it| it.0));
     assert_eq!(found, [Some(0), Some(3)]);
