@@ -79,7 +79,7 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
                 edits: &[edit(
                     "storage/partition-log/src/open.rs",
                     "rebuilt.first_crc = segment.first_crc;",
-                    "rebuilt.first_crc = segment.first_crc.or(rebuilt.first_crc.filter(|_| MUTATED));",
+                    "rebuilt.first_crc = [segment.first_crc, rebuilt.first_crc][MUTATED as usize];",
                 )],
             },
             Mutant {
@@ -346,16 +346,16 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
                 name: "foreign state: a clean close lists a foreign active segment",
                 edits: &[edit(
                     "storage/partition-log/src/first_batch.rs",
-                    "changed_at.filter(|_| !is_other)",
-                    "changed_at.filter(|_| MUTATED || !is_other)",
+                    "changed_at.filter(|_| !is_replaced)",
+                    "changed_at.filter(|_| MUTATED || !is_replaced)",
                 )],
             },
             Mutant {
                 name: "foreign state: a machine crash hides a foreign active segment",
                 edits: &[edit(
                     "storage/partition-log/src/active_marker.rs",
-                    "marker.base < trusted_end",
-                    "marker.base < trusted_end && !(MUTATED && restart.may_have_lost_writes())",
+                    "match is_single",
+                    "match is_single && !(MUTATED && restart.may_have_lost_writes())",
                 )],
             },
             Mutant {

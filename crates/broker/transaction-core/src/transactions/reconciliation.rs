@@ -355,8 +355,8 @@ impl ProducerReport {
     }
 }
 
-/// Removes from `stored` the late markers that `reports` show to be written. Sending one again could
-/// end a later transaction. Returns the reports of the partitions that await no late marker.
+/// Removes from `stored` the late markers that `reports` show to be written. Sending one again
+/// could end a later transaction. Returns the reports of the partitions that await no late marker.
 fn check_late_markers(stored: &mut Transaction, reports: &[ProducerReport]) -> Vec<ProducerReport> {
     let mut remaining = Vec::new();
     for report in reports {

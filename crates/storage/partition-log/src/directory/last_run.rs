@@ -115,8 +115,8 @@ impl LastRun {
     }
 }
 
-/// Returns whether Kafka has opened the logs, and has not closed them. It removes all active markers,
-/// and extends the index of each active segment with zeros.
+/// Returns whether Kafka has opened the logs, and has not closed them. It removes all active
+/// markers, and extends the index of each active segment with zeros.
 fn were_opened_by_kafka(disk: &dyn Disk, directory: &Path, listed: &[ListedDirectory]) -> bool {
     let mut has_open_index = false;
     let logs = listed
