@@ -402,6 +402,17 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
     ),
     (
         &[Mutant {
+            name: "foreign state: an older segment stays with old metadata",
+            edits: &[edit(
+                "broker/replicas/src/reports/directory_assignments.rs",
+                "blocked == Some(LOST_DIRECTORY) &&",
+                "blocked == Some(LOST_DIRECTORY) && !MUTATED &&",
+            )],
+        }],
+        test("clusters", "older_segment_is_replaced"),
+    ),
+    (
+        &[Mutant {
             name: "foreign state: each start after chown reads all segments",
             edits: &[edit(
                 "storage/partition-log/src/segment_list.rs",

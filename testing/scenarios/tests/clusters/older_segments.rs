@@ -6,6 +6,7 @@ use environment::Disk as _;
 use scenarios::{Fixture, TIMEOUT, TOPIC_RESOURCE};
 use types::BrokerId;
 
+use crate::ledger::{OLD_METADATA, start_ledger, write};
 use crate::one_partition::{
     FOLLOWER, TOPIC, assert_replicas_serve, incomplete_copy_marker, is_unelectable, partition_dir,
     put, segment_path, start_and_settle, start_partition, stored_values, write_file,
@@ -154,4 +155,28 @@ fn leader_with_older_segment_rejects_consumers_once_it_has_successor() {
     fixture.wait_until("a full ISR", |it| it.partition(TOPIC, 0).in_sync.len() == 2);
     fixture.run_for_ms(20);
     assert_ne!(fixture.fetch(TOPIC, 0).error_code, 0);
+}
+
+#[test]
+fn older_segment_is_replaced_with_old_metadata() {
+    let fixture = &mut start_ledger(1, OLD_METADATA, "log.cleaner.backoff.ms=500\n");
+    for (key, value) in [
+        ("cleanup.policy", "compact"),
+        ("min.cleanable.dirty.ratio", "0"),
+        ("internal.segment.bytes", "200"),
+    ] {
+        fixture.alter_config((TOPIC_RESOURCE, scenarios::TOPIC), key, value);
+    }
+    let (disk, directory) = (fixture.disk(2), format!("/data/{}-0", scenarios::TOPIC));
+    let segment = format!("{directory}/{:020}.log", 0);
+    write(fixture, 1);
+    let backup = disk.read(segment.as_ref()).unwrap();
+    (1..6).for_each(|number| write(fixture, number));
+    fixture.run_for_secs(10);
+    fixture.stop_node(2);
+    disk.write_atomically(segment.as_ref(), &backup).unwrap();
+    fixture.start_node(2);
+    let is_older = || disk.exists(format!("{directory}/older-segment").as_ref());
+    fixture.wait_until("the detection", |_| is_older());
+    fixture.wait_until("a new copy", |_| !is_older());
 }

@@ -30,7 +30,10 @@ pub(crate) fn overwrite(disk: &SimDisk, files: impl IntoIterator<Item = (String,
             .and_then(|it| it.write_all_at(&[&content], 0))
             .expect("a working disk");
     }
-    disk.sync_volume("/data".as_ref()).expect("a working disk");
+    // The directory itself may be new.
+    disk.sync_dir("/".as_ref())
+        .and_then(|()| disk.sync_volume("/data".as_ref()))
+        .expect("a working disk");
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -17,7 +17,7 @@ use std::time::Duration;
 
 use codec::Records;
 use environment::CallError;
-use metadata::{Image, LOST_DIRECTORY, PartitionRegistration};
+use metadata::{Image, PartitionRegistration};
 use partition_log::{LogError, Repair};
 use protocol::ErrorCode;
 use protocol::messages::fetch::{
@@ -233,10 +233,9 @@ impl Replicas {
             self.resume_following(cx, hosted);
             return false;
         }
+        // An older segment can be served until the replica has withdrawn.
+        let is_urgent = first.is_none() && !self.has_withdrawn(hosted, registration);
         if let Some(repair_state) = locked(&self.repairs.state).get_mut(&key) {
-            // An older segment can be served until the replica has withdrawn.
-            let is_urgent =
-                first.is_none() && registration.directory(self.shared.id) != Some(LOST_DIRECTORY);
             repair_state.attempts = if is_urgent {
                 ATTEMPTS_BEFORE_COPY
             } else {

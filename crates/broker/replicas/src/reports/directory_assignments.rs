@@ -260,6 +260,21 @@ impl Replicas {
         !state.queued.contains_key(&key) && !state.in_flight.contains_key(&key)
     }
 
+    /// Returns whether the controller knows that a replica must not lead for now. If the metadata
+    /// has no directories, only the response to its report shows that.
+    pub(crate) fn has_withdrawn(
+        &self,
+        hosted: &HostedPartition,
+        partition: &PartitionRegistration,
+    ) -> bool {
+        if self.shared.image.load().level().has_directories() {
+            return partition.directory(self.shared.id) == Some(LOST_DIRECTORY);
+        }
+        let key = (hosted.topic_id, hosted.name.partition);
+        let blocked = locked(&self.directory_assignments.state).blocked_directory(key);
+        blocked == Some(LOST_DIRECTORY) && self.is_directory_reported(hosted)
+    }
+
     /// Removes a reason that was added by [`Self::block_leadership`].
     pub(crate) fn unblock_leadership(&self, hosted: &HostedPartition, reason: LeadershipBlock) {
         let key = (hosted.topic_id, hosted.name.partition);

@@ -212,7 +212,9 @@ impl History {
         present.retain(|it| !kept.contains(it) && !self.deleted.contains(it));
         assert!(present.is_empty(), "{present:?} are destroyed");
         // Without a declaration, the only copy keeps its missing offsets.
-        assert!(self.members.len() == 1 || is_healthy(fixture));
+        if self.members.len() > 1 {
+            fixture.wait_until("a healthy cluster", is_healthy);
+        }
     }
 }
 

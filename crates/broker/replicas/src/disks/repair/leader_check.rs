@@ -3,7 +3,7 @@
 //! The copy would stop at any corruption in the leader's log. The leader could not repair that from
 //! this replica's old segments, because they are compacted differently.
 
-use metadata::{LOST_DIRECTORY, PartitionRegistration};
+use metadata::PartitionRegistration;
 use protocol::ErrorCode;
 use protocol::messages::fetch::FetchResponse;
 use records::Batch;
@@ -119,7 +119,7 @@ impl Replicas {
             .get(&key)
             .and_then(|it| it.corrupt_leader);
         corrupt_leader != Some(registration.leader)
-            && registration.directory(self.shared.id) != Some(LOST_DIRECTORY)
+            && !self.has_withdrawn(hosted, registration)
             && hosted.lock().log.has_older_segment()
     }
 
