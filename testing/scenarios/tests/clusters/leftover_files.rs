@@ -7,8 +7,8 @@ use environment_sim::{Crash, DiskFault, DiskOperation};
 use scenarios::{Fixture, TOPIC, TOPIC_RESOURCE};
 
 use crate::ledger::{
-    SHORT_RETENTION, assert_recovers_with, leader, read_all, recover, set_aside, set_aside_in,
-    setups, start_ledger, write,
+    SHORT_RETENTION, assert_recovers_with, leader, read_all, recover, set_aside_in, setups,
+    start_ledger, write,
 };
 use crate::volumes::{copy_log, move_log, use_directories};
 

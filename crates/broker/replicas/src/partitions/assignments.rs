@@ -112,7 +112,7 @@ impl Replicas {
         } else if !directory.has_log_of(name, topic).unwrap_or(false) {
             return None;
         } else if !is_rolled_back(directory, image) {
-            return Some(Removal::TopicDeleted);
+            Some(Removal::TopicDeleted)
         } else {
             // The topic may have got records in a history without this deletion.
             Some(Removal::Unconfirmed)
