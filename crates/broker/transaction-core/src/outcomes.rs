@@ -88,7 +88,7 @@ impl Outcomes {
     }
 
     /// Returns whether all markers of the producer's epoch are known.
-    pub(crate) fn is_complete(&self, producer: Producer) -> bool {
+    fn is_complete(&self, producer: Producer) -> bool {
         let from = self
             .producers
             .get(&producer.id)

@@ -47,14 +47,18 @@ fn start_with(bumps_epoch: bool, properties: &str) -> (Fixture, Producer) {
 
 impl Producer {
     fn send(&self, fixture: &mut Fixture, topic: (&str, usize)) {
-        add_to_transaction(fixture, TRANSACTIONAL_ID, topic.0, self.id_and_epoch);
+        if !self.bumps_epoch {
+            add_to_transaction(fixture, TRANSACTIONAL_ID, topic.0, self.id_and_epoch);
+        }
         assert_eq!(self.produce(fixture, topic), 0);
     }
 
     fn produce(&self, fixture: &mut Fixture, (topic, leader): (&str, usize)) -> i16 {
         let mut request = produce_request(topic, self.id_and_epoch, self.sequence);
         request.transactional_id = Some(TRANSACTIONAL_ID.into());
-        fixture.produce_to(leader, &request).error_code
+        // From version 12 on, the leader adds its partition to the transaction.
+        let response = fixture.send_to(leader, if self.bumps_epoch { 12 } else { 9 }, &request);
+        response.responses[0].partition_responses[0].error_code
     }
 
     fn end(&mut self, fixture: &mut Fixture, result: TxnResult) -> i16 {
@@ -155,14 +159,8 @@ fn commit_reaches_forgotten_partition_that_outlasts_the_lookup_offline() {
         /// The leader can reach the coordinator, but gets no marker from it.
         Unreachable,
     }
-    for (bumps_epoch, when) in [
-        (false, Return::Later),
-        (true, Return::Later),
-        (false, Return::WhileOpen),
-        (false, Return::Unreachable),
-        (true, Return::Unreachable),
-    ] {
-        let (ref mut fixture, mut producer) = start(bumps_epoch);
+    for when in [Return::Later, Return::WhileOpen, Return::Unreachable] {
+        let (ref mut fixture, mut producer) = start(true);
         for topic in TOPICS {
             producer.send(fixture, topic);
         }
@@ -315,7 +313,7 @@ fn forgotten_partition_rejects_batch_even_if_verification_is_disabled() {
 #[test]
 fn unrelated_offline_topic_gets_no_marker_that_does_harm() {
     for name in ["__remote_log_metadata", "deleted"] {
-        let (ref mut fixture, mut producer) = start(false);
+        let (ref mut fixture, mut producer) = start(true);
         fixture.create_assigned_topic(name, &[&[4]], &[]);
         producer.send(fixture, TOPICS[0]);
         assert_eq!(producer.end(fixture, TxnResult::Commit), 0);

@@ -123,7 +123,7 @@ fn lost_decision_reaches_the_remaining_partitions() {
 #[test]
 fn offline_partition_fences_producer_only_after_rewind() {
     for rewind in [0, 5] {
-        let (mut simulation, running) = begin(TransactionVersion::INITIAL);
+        let (mut simulation, running) = begin(TransactionVersion::EPOCH_BUMP);
         simulation.loss_epochs.rewind = LeaderEpoch(rewind);
         elect_uncleanly(&mut simulation, 2);
         look_up(&mut simulation, &[], offline());
@@ -141,7 +141,8 @@ fn offline_partition_fences_producer_only_after_rewind() {
         if rewind > 0 {
             assert_eq!(simulation.init_producer(None), Err(ConcurrentTransactions));
             assert!(!simulation.markers[0].is_commit);
-            assert_eq!(simulation.init_producer(None), Ok(producer(2000, 0)));
+            let next = simulation.init_producer(None).unwrap();
+            assert!(next.id != running.id && next.epoch == ProducerEpoch(0));
         }
     }
 }
@@ -293,7 +294,7 @@ fn recovered_commit_repeats_only_the_markers_that_end_their_producers_batches() 
 #[test]
 fn offline_partition_shares_the_outcome_of_an_open_transaction() {
     for kept_records in [1, 2] {
-        let (mut simulation, running) = begin(TransactionVersion::INITIAL);
+        let (mut simulation, running) = begin(TransactionVersion::EPOCH_BUMP);
         elect_uncleanly(&mut simulation, kept_records);
         let reports = [ProducerReport {
             has_open_transaction: false,
@@ -311,6 +312,7 @@ fn offline_partition_shares_the_outcome_of_an_open_transaction() {
             assert_eq!(own.partitions, [partition("t", 0)]);
             simulation.report_marker(&own, MarkerOutcome::Written);
             // The producer continues, and a new coordinator still knows the first outcome.
+            let running = simulation.transaction().producer;
             assert!(simulation.add_partition(running, 1).is_ok());
             simulation.fail_over();
             for outcome in [MarkerOutcome::Retry, MarkerOutcome::Written] {
@@ -354,8 +356,8 @@ fn reconcile_after_timeout(simulation: &mut Simulation, coverage: &Coverage) {
 }
 
 /// Reconciles an open transaction while `t-9` is offline, and then commits it.
-fn commit_without_offline_partition(version: TransactionVersion) -> (Simulation, Producer) {
-    let (mut simulation, running) = begin(version);
+fn commit_without_offline_partition() -> (Simulation, Producer) {
+    let (mut simulation, running) = begin(TransactionVersion::EPOCH_BUMP);
     reconcile_after_timeout(&mut simulation, &offline());
     let possible = simulation.transaction().possible_partitions();
     assert!(possible.contains(&partition("t", 9)));
@@ -367,7 +369,7 @@ fn commit_without_offline_partition(version: TransactionVersion) -> (Simulation,
 
 #[test]
 fn late_marker_decides_a_transaction_in_doubt() {
-    let (mut simulation, first) = commit_without_offline_partition(TransactionVersion::EPOCH_BUMP);
+    let (mut simulation, first) = commit_without_offline_partition();
     let second = simulation.transaction().producer;
     assert!(simulation.add_partition(second, 0).is_ok());
     let late = partition("t", 9);
@@ -386,25 +388,22 @@ fn late_marker_decides_a_transaction_in_doubt() {
 #[test]
 fn late_marker_is_repeated_after_a_loss_only_if_it_was_not_written() {
     for is_written in [false, true] {
-        let (mut simulation, _) = commit_without_offline_partition(TransactionVersion::INITIAL);
-        let last_marker_at = match is_written {
-            true => Timestamp(simulation.now.wall.0 + 1),
-            false => Timestamp::NONE,
-        };
+        let (mut simulation, first) = commit_without_offline_partition();
         simulation.loss_epochs.branch.0 += 1;
         simulation.fail_over();
         simulation.markers.clear();
         simulation.advance(Duration::from_secs(1));
         assert!(simulation.markers.is_empty());
         let report = ProducerReport {
-            last_marker_at,
-            ..open(9, 0)
+            has_open_transaction: !is_written,
+            ..open(9, first.epoch.0 + i16::from(is_written))
         };
         look_up(&mut simulation, &[report], Complete);
         simulation.advance(Duration::from_secs(1));
         let own = simulation.markers.iter();
         let own = own.filter(|it| it.partitions.contains(&partition("t", 9)));
-        assert_eq!(Vec::from_iter(own.map(|it| it.is_commit)), [!is_written]);
+        let expected = Vec::from_iter((!is_written).then_some(true));
+        assert_eq!(Vec::from_iter(own.map(|it| it.is_commit)), expected);
     }
 }
 
@@ -435,15 +434,16 @@ fn written_late_marker_decides_a_transaction_in_doubt() {
         simulation.run(|shard, step| shard.on_marker_results(&[result], step));
     };
     for (is_commit, late_offset) in [(false, Some(1)), (true, Some(1)), (false, None)] {
-        let (mut simulation, running) = begin(TransactionVersion::INITIAL);
+        let (mut simulation, running) = begin(TransactionVersion::EPOCH_BUMP);
         simulation.writes_markers = false;
         reconcile_after_timeout(&mut simulation, &offline());
         assert!(simulation.end_transaction(running, is_commit).is_ok());
         report(&mut simulation, Some(-5));
         simulation.advance(Duration::from_secs(1));
         report(&mut simulation, late_offset);
-        assert!(simulation.add_partition(running, 9).is_ok());
-        assert!(simulation.end_transaction(running, !is_commit).is_ok());
+        let next = simulation.transaction().producer;
+        assert!(simulation.add_partition(next, 9).is_ok());
+        assert!(simulation.end_transaction(next, !is_commit).is_ok());
         report(&mut simulation, Some(3));
         simulation.fail_over();
         simulation.run(|shard, _| assert_eq!(shard.outcome(running, key, at(0)), Some(is_commit)));
@@ -453,7 +453,7 @@ fn written_late_marker_decides_a_transaction_in_doubt() {
 #[test]
 fn too_many_offline_partitions_fence_an_open_transaction() {
     for count in [1000, 1001] {
-        let (mut simulation, running) = begin(TransactionVersion::INITIAL);
+        let (mut simulation, running) = begin(TransactionVersion::EPOCH_BUMP);
         let pending = (0..count).map(|it| (TopicId::from_u128(2), partition("unused", it)));
         reconcile_after_timeout(&mut simulation, &Pending(pending.collect()));
         let ended = simulation.end_transaction(running, true);
@@ -462,11 +462,9 @@ fn too_many_offline_partitions_fence_an_open_transaction() {
 }
 
 #[test]
-fn offline_partition_fences_producer_if_its_epoch_has_unknown_markers() {
+fn offline_partition_fences_producer_without_epoch_bump() {
     for version in [TransactionVersion::INITIAL, TransactionVersion::EPOCH_BUMP] {
         let (mut simulation, running) = begin(version);
-        // Compaction removes the first record.
-        simulation.log.records.remove(0);
         reconcile_after_timeout(&mut simulation, &offline());
         let ended = simulation.end_transaction(running, true);
         assert_eq!(ended.is_ok(), version.bumps_epoch());
@@ -475,7 +473,7 @@ fn offline_partition_fences_producer_if_its_epoch_has_unknown_markers() {
 
 #[test]
 fn second_loss_fences_producer_if_a_partition_may_have_got_its_late_marker() {
-    let (mut simulation, _) = commit_without_offline_partition(TransactionVersion::EPOCH_BUMP);
+    let (mut simulation, _) = commit_without_offline_partition();
     let running = simulation.transaction().producer;
     assert!(simulation.add_partition(running, 0).is_ok());
     simulation.loss_epochs.branch.0 += 1;
@@ -488,7 +486,7 @@ fn second_loss_fences_producer_if_a_partition_may_have_got_its_late_marker() {
 
 #[test]
 fn late_marker_is_retried_with_backoff() {
-    let (mut simulation, _) = commit_without_offline_partition(TransactionVersion::EPOCH_BUMP);
+    let (mut simulation, _) = commit_without_offline_partition();
     simulation.writes_markers = false;
     let mut attempts = 0;
     for _ in 0..64 {
@@ -503,7 +501,7 @@ fn late_marker_is_retried_with_backoff() {
 
 #[test]
 fn waiting_producer_shortens_the_backoff_of_its_late_marker() {
-    let (mut simulation, _) = commit_without_offline_partition(TransactionVersion::EPOCH_BUMP);
+    let (mut simulation, _) = commit_without_offline_partition();
     simulation.writes_markers = false;
     let running = simulation.transaction().producer;
     for _ in 0..8 {

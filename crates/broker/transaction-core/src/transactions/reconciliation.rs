@@ -267,7 +267,7 @@ impl Transactions {
         let is_open = next.state == State::Ongoing;
         let is_complete = *coverage == Coverage::Complete;
         let forgotten = match is_open {
-            true => self.forgotten_partitions(&next, coverage),
+            true => forgotten_partitions(&next, coverage),
             false => (!self.uses_pending_topic(stored, reports, coverage)).then(Vec::new),
         };
         let has_lost_decision = reports.iter().any(|it| match it.epoch.cmp(&epoch) {
@@ -302,29 +302,6 @@ impl Transactions {
         Ok(next)
     }
 
-    /// Returns the pending partitions that need the late marker of an `open` transaction, because
-    /// they may be a part of it. Returns `None` if late markers cannot keep it atomic.
-    fn forgotten_partitions(
-        &self,
-        open: &Transaction,
-        coverage: &Coverage,
-    ) -> Option<Vec<TopicPartition>> {
-        let mut forgotten = Vec::new();
-        for (_, partition) in coverage.pending() {
-            match open.late_markers.get(partition) {
-                // It may have got that marker, and then joined this transaction.
-                Some(Some(_)) => return None,
-                None if !open.partitions.contains(partition) => forgotten.push(partition.clone()),
-                Some(None) | None => {}
-            }
-        }
-        // Without an epoch bump, only the known markers tell this transaction from an earlier one.
-        let is_distinct =
-            open.client_version.bumps_epoch() || self.outcomes.is_complete(open.producer);
-        let fits = open.late_markers.len() + forgotten.len() <= LATE_MARKERS_MAX;
-        (forgotten.is_empty() || is_distinct && fits).then_some(forgotten)
-    }
-
     /// Returns whether a topic that the producer is known to use has a pending partition.
     fn uses_pending_topic(
         &self,
@@ -355,17 +332,31 @@ impl ProducerReport {
     }
 }
 
+/// Returns the pending partitions that need the late marker of an `open` transaction, because
+/// they may be a part of it. Returns `None` if late markers cannot keep it atomic.
+fn forgotten_partitions(open: &Transaction, coverage: &Coverage) -> Option<Vec<TopicPartition>> {
+    let mut forgotten = Vec::new();
+    for (_, partition) in coverage.pending() {
+        match open.late_markers.get(partition) {
+            // It may have got that marker, and then joined this transaction.
+            Some(Some(_)) => return None,
+            None if !open.partitions.contains(partition) => forgotten.push(partition.clone()),
+            Some(None) | None => {}
+        }
+    }
+    // Without an epoch bump, a late commit could end an earlier transaction that was aborted.
+    let is_distinct = open.client_version.bumps_epoch();
+    let fits = open.late_markers.len() + forgotten.len() <= LATE_MARKERS_MAX;
+    (forgotten.is_empty() || is_distinct && fits).then_some(forgotten)
+}
+
 /// Removes from `stored` the late markers that `reports` show to be written. Sending one again
 /// could end a later transaction. Returns the reports of the partitions that await no late marker.
 fn check_late_markers(stored: &mut Transaction, reports: &[ProducerReport]) -> Vec<ProducerReport> {
     let mut remaining = Vec::new();
     for report in reports {
         if let Some(Some(decision)) = stored.late_markers.get(&report.partition) {
-            let is_written = match decision.version.bumps_epoch() {
-                true => report.epoch >= decision.producer.epoch,
-                false => report.last_marker_at > stored.updated_at,
-            };
-            if !is_written {
+            if report.epoch < decision.producer.epoch {
                 continue;
             }
             stored.late_markers.remove(&report.partition);
