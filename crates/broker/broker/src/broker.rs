@@ -374,6 +374,7 @@ impl Broker {
             TimerEvent::Task(Task::Lifecycle) => self.lifecycle.send_due_requests(self, cx),
             TimerEvent::Task(Task::Forward) => self.forwarding.resend_pending(cx),
             TimerEvent::Task(Task::OpenLogs) => self.open_deferred_logs(cx),
+            TimerEvent::Task(Task::PostponedLogs) => self.open_postponed_logs(cx),
             TimerEvent::Task(Task::Retention) => self.replicas.enforce_retention(cx),
             TimerEvent::Task(Task::RemovedLogs) => self.replicas.check_removed_logs(cx),
             TimerEvent::Task(Task::Creation) => topic_creation::retry_creation(&self.discovery, cx),

@@ -23,6 +23,19 @@ impl Broker {
     pub fn image(&self) -> Image {
         Image::clone(&self.shared.image.load())
     }
+
+    /// Applies the metadata of the logs again that could not be opened for lack of resources.
+    pub(crate) fn open_postponed_logs(&self, cx: &mut Context<'_>) {
+        if self.lifecycle.has_stopped() {
+            return;
+        }
+        let (replicas, image) = (&self.replicas, self.shared.image.load_full());
+        let delta = replicas.postponed_partitions(&image);
+        replicas.apply(cx, &image, &delta);
+        replicas.forget_expected_ends();
+        (self.coordinators).apply(cx, &image, &delta, &replicas.partitions);
+        replicas.send_directory_assignments(cx);
+    }
 }
 
 impl MetadataListener for Broker {

@@ -23,7 +23,7 @@ use crate::monitoring::losses::Losses;
 use crate::monitoring::unknown_logs::UnknownLogs;
 use crate::partitions::leader_isolation::LeaderIsolation;
 use crate::partitions::substitutes::Substitutes;
-use crate::partitions::{DeferredLogs, PartitionTable, Proposals, RemovedLogs};
+use crate::partitions::{DeferredLogs, PartitionTable, PostponedLogs, Proposals, RemovedLogs};
 use crate::reports::branches::BranchReports;
 use crate::reports::directory_assignments::DirectoryAssignments;
 use crate::reports::leader_probes::LeaderProbes;
@@ -43,6 +43,7 @@ pub struct Replicas {
     pub(crate) shared: Arc<Shared>,
     pub partitions: PartitionTable,
     pub deferred_logs: DeferredLogs,
+    pub(crate) postponed_logs: PostponedLogs,
     pub removed_logs: RemovedLogs,
     pub(crate) unknown_logs: UnknownLogs,
     pub(crate) substitutes: Substitutes,
@@ -113,6 +114,7 @@ impl Replicas {
             shared,
             partitions: PartitionTable::default(),
             deferred_logs: DeferredLogs::default(),
+            postponed_logs: PostponedLogs::default(),
             removed_logs: RemovedLogs::default(),
             unknown_logs: UnknownLogs::default(),
             substitutes: Substitutes::load(&directories),

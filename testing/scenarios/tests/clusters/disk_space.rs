@@ -1,11 +1,16 @@
-//! Log retention, and the free space that a broker reports for a full volume.
+//! Log retention, and how a broker reports and recovers from a full volume.
 
 use std::path::Path;
 use std::time::Duration;
 
 use environment::Disk;
+use environment_sim::{Crash, DiskFault, DiskOperation};
 use protocol::messages::describe_log_dirs::DescribeLogDirsRequest;
-use scenarios::{Fixture, Layout, WORKLOAD_TOPIC, list_offsets_request, workload_settings};
+use scenarios::{
+    Fixture, Layout, TOPIC, TOPIC_RESOURCE, WORKLOAD_TOPIC, list_offsets_request, workload_settings,
+};
+
+use crate::ledger::{assert_recovers_with, setups, start_ledger, write};
 
 fn start_with_workload(properties: &str) -> Fixture {
     let mut fixture = Fixture::new(Layout::Combined(1), properties);
@@ -67,4 +72,23 @@ fn full_volume_reports_zero_usable_bytes_until_space_is_freed() {
     fixture.wait_for_acks(50);
     fixture.run_for_secs(2);
     assert!(usable(&mut fixture) > 0);
+}
+
+#[test]
+fn log_that_cannot_be_recovered_on_a_full_volume_opens_once_space_is_freed() {
+    let fixture = &mut start_ledger(1, setups().next().unwrap(), "");
+    fixture.alter_config((TOPIC_RESOURCE, TOPIC), "internal.segment.bytes", "200");
+    (1..6).for_each(|number| write(fixture, number));
+    fixture.cluster.crash(2, Crash::Machine);
+    fixture.disk(2).inject(DiskFault {
+        operation: DiskOperation::Write,
+        path_contains: format!("/data/{TOPIC}-0/0"),
+        error: std::io::ErrorKind::StorageFull,
+        times: u32::MAX,
+    });
+    fixture.start_node(2);
+    fixture.run_for_secs(30);
+    assert!(fixture.broker(2).replica_views().is_empty());
+    fixture.disk(2).clear_faults();
+    assert_recovers_with(fixture, &[0, 1, 2, 3, 4, 5]);
 }

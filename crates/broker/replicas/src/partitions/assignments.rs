@@ -74,6 +74,7 @@ impl Replicas {
         self.send_fetches(cx, delta);
         self.remove_departure_markers(cx, image);
         self.schedule_removal_checks(cx);
+        self.schedule_postponed_logs(cx);
         self.save_removals(cx);
         self.save_substitutes(cx);
     }

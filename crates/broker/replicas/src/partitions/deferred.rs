@@ -210,13 +210,14 @@ impl Replicas {
         }
         self.send_fetches(cx, &Delta::default());
         self.send_directory_assignments(cx);
+        self.schedule_postponed_logs(cx);
         if !self.deferred_logs.is_empty() {
             return self.schedule_round(cx);
         }
         self.deferred_logs.clear();
         self.forget_expected_ends();
         self.save_substitutes(cx);
-        if !keys.is_empty() {
+        if !keys.is_empty() && self.postponed_logs.is_empty() {
             tracing::info!("all logs are open");
         }
     }

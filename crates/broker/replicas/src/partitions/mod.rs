@@ -2,8 +2,8 @@
 //!
 //! A [`HostedPartition`] keeps the log, the replication state and the waiting requests under one
 //! lock. `append` and `read` serve requests, `follow` applies the leader's fetch responses, and
-//! `assignments` applies metadata changes. `opening`, `deferred` and `closing` handle startup and
-//! shutdown, and `hosting` the periodic tasks in between.
+//! `assignments` applies metadata changes. `opening`, `deferred`, `postponed` and `closing` handle
+//! startup and shutdown, and `hosting` the periodic tasks in between.
 
 mod append;
 pub mod assignments;
@@ -23,6 +23,7 @@ mod log_copy;
 mod opening;
 pub(crate) mod origin;
 mod partition_settings;
+mod postponed;
 mod proposals;
 mod read;
 mod removal;
@@ -43,6 +44,7 @@ pub use hosted::{HostedPartition, PartitionState};
 pub use in_doubt::{InDoubtTransaction, MarkerPosition};
 pub use origin::initial_stamp;
 pub use partition_settings::PartitionSettings;
+pub(crate) use postponed::PostponedLogs;
 pub(crate) use proposals::Proposals;
 pub use read::{ConsumerOptions, ReadFailure, ReadOutcome, ReadRequest, Reader};
 pub(crate) use removal::RemovedLogs;

@@ -205,6 +205,8 @@ impl Replicas {
             cause,
             may_lack_records,
         } = opened.map_err(|error| HostingError::Log(location.directory, error))?;
+        self.postponed_logs
+            .remove((new.topic_id, new.name.partition));
         if may_lack_records {
             self.keep_partial_copies(now.wall, new.topic_id, &new.name)?;
         }

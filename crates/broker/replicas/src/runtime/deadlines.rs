@@ -77,6 +77,7 @@ impl TimerEvent {
             Self::DeletedLogs
             | Self::Task(
                 Task::OpenLogs
+                | Task::PostponedLogs
                 | Task::Retention
                 | Task::Checkpoint
                 | Task::DirectoryAssignments
@@ -116,6 +117,8 @@ pub enum Task {
     Lifecycle,
     /// Opens the next logs that startup has deferred.
     OpenLogs,
+    /// Opens logs again that have lacked disk space or file descriptors.
+    PostponedLogs,
     /// Applies retention, removes deleted files and expires producers.
     Retention,
     /// Asks the leaders whether the logs of removed replicas may be deleted.
