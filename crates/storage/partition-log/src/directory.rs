@@ -73,8 +73,7 @@ pub struct LogDirectory {
     environment: Arc<DirectoryState>,
     directory_id: DirectoryId,
     restart: Restart,
-    last_run: Option<LastRun>,
-    lineage: String,
+    stored_run: last_run::StoredRun,
     /// The broker epoch in the running marker.
     marked_epoch: AtomicI64,
     pending_registration: Option<String>,
@@ -154,8 +153,8 @@ impl LogDirectory {
             false => Restart::detect(&*disk, path, &previous, boot.as_deref(), has_logs)?,
         };
         let mut warnings = Vec::from_iter(replaced_files_warning(path, restart));
-        let (last_run, lineage) =
-            LastRun::load_and_update(&*disk, path, &previous, restart, &listed)?;
+        let stored_run =
+            last_run::StoredRun::load_and_update(&*disk, path, &previous, restart, &listed)?;
         restart.begin_run(&*disk, path, boot.as_deref(), previous.is_foreign())?;
         let registration = pending_registration::read(&*disk, path, restart)?;
         let new_logs = NewLogs::load(&*disk, path, restart)?;
@@ -187,8 +186,7 @@ impl LogDirectory {
             expected_ends.forget_deleted(&listed, &environment);
         }
         Ok(Self {
-            last_run,
-            lineage,
+            stored_run,
             environment: Arc::new(environment),
             directory_id,
             restart,

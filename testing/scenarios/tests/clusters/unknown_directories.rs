@@ -416,18 +416,24 @@ fn empty_disk_with_old_metadata_does_not_lead_under_an_earlier_controller() {
 
 #[test]
 fn directories_of_a_killed_kafka_are_not_outdated_but_its_backups_are() {
-    for is_backup in [false, true] {
+    for (has_kafka_opened, is_kafka_last) in [(true, true), (false, true), (true, false)] {
         let fixture = &mut start_ledger(1, setups().next().unwrap(), "");
+        restart_all_with(fixture, "/data,/b", |_, _| {});
         stop_replicas(fixture);
-        let last_run = "/data/highwater-last-run".as_ref();
-        let runs = REPLICAS.map(|it| fixture.disk(it).read(last_run).unwrap());
-        restart_controller(fixture, true);
+        let paths = ["/data/highwater-last-run", "/b/highwater-last-run"];
+        let runs = REPLICAS.map(|it| paths.map(|path| fixture.disk(it).read(path.as_ref())));
+        restart_controller(fixture, is_kafka_last);
         recover(fixture);
-        for (member, run) in REPLICAS.into_iter().zip(runs) {
+        for (member, runs) in REPLICAS.into_iter().zip(runs) {
             fixture.cluster.crash(member, Crash::Process);
             let disk = fixture.disk(member);
-            disk.write_atomically(last_run, &run).unwrap();
-            for file in disk.files_below("/data".as_ref()) {
+            for (path, run) in paths.into_iter().zip(runs) {
+                disk.write_atomically(path.as_ref(), &run.unwrap()).unwrap();
+            }
+            for file in ["/data", "/b"]
+                .into_iter()
+                .flat_map(|it| disk.files_below(it.as_ref()))
+            {
                 if [".deleted", "-running", "-canary"]
                     .iter()
                     .any(|it| file.contains(it))
@@ -435,7 +441,7 @@ fn directories_of_a_killed_kafka_are_not_outdated_but_its_backups_are() {
                     disk.remove_file(file.as_ref()).unwrap();
                 }
             }
-            if !is_backup {
+            if has_kafka_opened {
                 let index = format!("/data/{TOPIC}-0/{:020}.index", 0);
                 disk.write_atomically(index.as_ref(), &[0; 4096]).unwrap();
             }
@@ -443,6 +449,6 @@ fn directories_of_a_killed_kafka_are_not_outdated_but_its_backups_are() {
         restart_controller(fixture, false);
         fixture.start_nodes();
         fixture.run_for_secs(30);
-        assert_eq!(try_write(fixture, 1), !is_backup);
+        assert_eq!(try_write(fixture, 1), has_kafka_opened && is_kafka_last);
     }
 }

@@ -143,7 +143,7 @@ fn looks_new(request: &BrokerRegistrationRequest) -> bool {
         && request
             .stored_runs
             .as_ref()
-            .is_some_and(|it| it.epochs.iter().all(|it| *it == BrokerEpoch::NONE))
+            .is_some_and(|it| it.epochs.iter().all(|it| *it <= BrokerEpoch::UNRECORDED))
 }
 
 /// Returns the age of the directories of `request`, unless they are simply the predecessor's.
@@ -164,13 +164,12 @@ fn age_if_exchanged(
     };
     let has_other_disks = !request.log_dirs.iter().any(is_known);
     let stored = request.stored_runs.iter().flat_map(|it| &it.epochs);
-    let used = stored
-        .zip(&request.log_dirs)
-        .filter(|it| *it.0 > BrokerEpoch::UNRECORDED);
     // A directory that the predecessor lacked may just have been offline.
-    let epochs = used
+    let known = stored
+        .zip(&request.log_dirs)
         .filter(|(_, id)| has_other_disks || is_known(id))
         .map(|(epoch, _)| *epoch);
+    let epochs = known.clone().filter(|it| *it > BrokerEpoch::UNRECORDED);
     let (oldest, newest) = (epochs.clone().min(), epochs.max());
     // The broker may have kept running after such a copy was made.
     let is_live_copy = request.previous_broker_epoch == Some(BrokerEpoch::COPIED);
@@ -190,7 +189,11 @@ fn age_if_exchanged(
         // The predecessor may have stored its epoch in only some directories, or in none.
         false => newest.is_some_and(|it| it != predecessor.epoch && it < last_run),
     };
-    if is_live_copy || is_older {
+    // The predecessor has replaced Kafka's traces with its own run.
+    let predates_migration = history.describes(predecessor)
+        && history.run == predecessor.epoch
+        && known.clone().any(|it| it == BrokerEpoch::UNRECORDED);
+    if is_live_copy || is_older || predates_migration {
         return Some(DirectoryAge::Outdated(last_run));
     }
     let is_waiting = || {

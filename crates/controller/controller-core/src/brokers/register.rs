@@ -40,7 +40,8 @@ pub struct BrokerRegistrationRequest {
 /// What a broker's log directories show of the runs that have last used them.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct StoredRuns {
-    /// The broker epoch in each directory, or a placeholder.
+    /// The broker epoch in each directory: [`BrokerEpoch::UNRECORDED`] if Kafka has left it open,
+    /// and [`BrokerEpoch::NONE`] if it shows no run.
     pub epochs: Vec<BrokerEpoch>,
     /// The latest of those runs that has ended before a shutdown began.
     pub crashed_epoch: Option<BrokerEpoch>,

@@ -19,6 +19,7 @@ use crate::names::{DirectoryKind, FileKind, parse_file_name};
 use crate::text_files::{find_property, write_properties};
 
 pub(super) const LAST_RUN_FILE: &str = "highwater-last-run";
+const KAFKA_PROPERTY: &str = "kafka";
 
 /// Orders the runs of a broker.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -37,68 +38,115 @@ pub struct LastRun {
     pub directory_count: usize,
 }
 
-impl LastRun {
-    /// Loads the file, and also returns the lineage. Kafka and earlier releases do not write it, so
-    /// it is first updated from their markers, which the new run is about to replace.
+/// The content of the file.
+#[derive(Debug)]
+pub(super) struct StoredRun {
+    run: Option<LastRun>,
+    /// Whether Kafka has had the directory open last. It is unknown in which run, because Kafka
+    /// stores that only when it stops.
+    is_from_kafka: bool,
+    lineage: String,
+}
+
+impl StoredRun {
+    /// Loads the file. Kafka and earlier releases do not write it, so it is first updated from
+    /// their traces, which the new run is about to replace.
     pub(super) fn load_and_update(
         disk: &dyn Disk,
         directory: &Path,
         previous: &PreviousMarker,
         restart: Restart,
         listed: &[ListedDirectory],
-    ) -> Result<(Option<Self>, String), LogError> {
+    ) -> Result<Self, LogError> {
         let content = read_if_present(disk, &directory.join(LAST_RUN_FILE))?.unwrap_or_default();
-        let text = String::from_utf8_lossy(&content);
-        let stored = Self::parse(&text);
-        let lineage = find_property(&text, "lineage")
-            .unwrap_or_default()
-            .to_owned();
-        // Kafka leaves no marker if it is killed, so its run is unknown.
-        if stored.is_some_and(|it| it.is_stopping)
-            && matches!(previous, PreviousMarker::Running(marker) if marker.is_empty())
-            && were_opened_by_kafka(disk, directory, listed)
-        {
-            let path = directory.join(LAST_RUN_FILE);
-            (disk.remove_file(&path)).context(|| format!("removing {}", path.display()))?;
-            return Ok((None, String::new()));
+        let mut stored = Self::parse(&String::from_utf8_lossy(&content));
+        if stored.was_left_by_kafka(disk, directory, previous, listed) {
+            (stored.run, stored.is_from_kafka) = (None, true);
+            let properties = [(KAFKA_PROPERTY, "true"), ("lineage", &stored.lineage)];
+            allow_shortage(write_file(disk, directory, &properties))?;
+        } else if let Some(run) = stored.find_foreign_run(disk, directory, previous, restart) {
+            (stored.run, stored.is_from_kafka) = (Some(run), false);
+            allow_shortage(run.write(disk, directory, &stored.lineage))?;
         }
-        if !previous.is_foreign() {
-            // A start that ends before it has examined its logs must not hide their age.
-            return Ok((stored, lineage));
-        }
-        let is_later = |epoch: &BrokerEpoch| {
-            stored.is_none_or(|it| it.id.broker_epoch < *epoch && !restart.has_replaced_files())
-        };
-        // The controller may have assigned a later epoch to a pending registration.
-        let is_final = |_: &BrokerEpoch| !disk.exists(&directory.join(PENDING_REGISTRATION));
-        let Some(broker_epoch) = previous.broker_epoch().filter(is_later).filter(is_final) else {
-            return Ok((stored, lineage));
-        };
-        // That run is not known to have crashed.
-        let run = Self {
-            id: RunId {
-                rollback: stored.map_or(LeaderEpoch(0), |it| it.id.rollback),
-                broker_epoch,
-            },
-            is_stopping: true,
-            directory_count: 0,
-        };
-        allow_shortage(run.write(disk, directory, &lineage))?;
-        Ok((Some(run), lineage))
+        Ok(stored)
     }
 
+    fn parse(text: &str) -> Self {
+        Self {
+            run: LastRun::parse(text),
+            is_from_kafka: find_property(text, KAFKA_PROPERTY) == Some("true"),
+            lineage: find_property(text, "lineage")
+                .unwrap_or_default()
+                .to_owned(),
+        }
+    }
+
+    /// Returns whether Kafka was killed, or was running when the directory was copied.
+    fn was_left_by_kafka(
+        &self,
+        disk: &dyn Disk,
+        directory: &Path,
+        previous: &PreviousMarker,
+        listed: &[ListedDirectory],
+    ) -> bool {
+        let PreviousMarker::Running(marker) = previous else {
+            return false;
+        };
+        match listed.iter().any(is_replica) {
+            true => were_opened_by_kafka(disk, directory, listed),
+            // Without logs, it shows only that the clean shutdown marker is gone.
+            false => marker.is_empty() && self.run.is_some(),
+        }
+    }
+
+    /// Returns the later run that a marker of Kafka or an earlier release shows. Highwater's own
+    /// marker does not count: a start that ends before it has examined its logs must not hide
+    /// their age.
+    fn find_foreign_run(
+        &self,
+        disk: &dyn Disk,
+        directory: &Path,
+        previous: &PreviousMarker,
+        restart: Restart,
+    ) -> Option<LastRun> {
+        let broker_epoch = previous.broker_epoch().filter(|_| previous.is_foreign())?;
+        let is_later = (self.run)
+            .is_none_or(|it| it.id.broker_epoch < broker_epoch && !restart.has_replaced_files());
+        // The controller may have assigned a later epoch to a pending registration.
+        let is_final = || !disk.exists(&directory.join(PENDING_REGISTRATION));
+        (is_later && is_final()).then(|| LastRun {
+            id: RunId {
+                rollback: self.run.map_or(LeaderEpoch(0), |it| it.id.rollback),
+                broker_epoch,
+            },
+            // That run is not known to have crashed.
+            is_stopping: true,
+            directory_count: 0,
+        })
+    }
+}
+
+fn write_file(
+    disk: &dyn Disk,
+    directory: &Path,
+    properties: &[(&str, &str)],
+) -> Result<(), LogError> {
+    let path = directory.join(LAST_RUN_FILE);
+    let content = write_properties(&[&[("version", "1")], properties].concat());
+    disk.write_atomically(&path, &content)
+        .context(|| format!("writing {}", path.display()))
+}
+
+impl LastRun {
     fn write(self, disk: &dyn Disk, directory: &Path, lineage: &str) -> Result<(), LogError> {
-        let path = directory.join(LAST_RUN_FILE);
-        let content = write_properties(&[
-            ("version", "1"),
+        let properties: &[(&str, &str)] = &[
             ("broker.epoch", &self.id.broker_epoch.to_string()),
             ("rollback", &self.id.rollback.to_string()),
             ("stopping", &self.is_stopping.to_string()),
             ("directories", &self.directory_count.to_string()),
             ("lineage", lineage),
-        ]);
-        disk.write_atomically(&path, &content)
-            .context(|| format!("writing {}", path.display()))
+        ];
+        write_file(disk, directory, properties)
     }
 
     fn parse(text: &str) -> Option<Self> {
@@ -159,19 +207,31 @@ impl LogDirectory {
     /// Returns the previous run, even if it has lost data.
     #[must_use]
     pub fn last_run(&self) -> Option<RunId> {
-        self.last_run.map(|it| it.id)
+        self.stored_run.run.map(|it| it.id)
+    }
+
+    /// Returns the broker epoch of the previous run: [`BrokerEpoch::UNRECORDED`] if Kafka has left
+    /// the directory open, and [`BrokerEpoch::NONE`] if no run is known.
+    #[must_use]
+    pub fn last_run_epoch(&self) -> BrokerEpoch {
+        match self.last_run() {
+            Some(run) => run.broker_epoch,
+            None if self.stored_run.is_from_kafka => BrokerEpoch::UNRECORDED,
+            None => BrokerEpoch::NONE,
+        }
     }
 
     /// Returns the lineage that the directory had at startup.
     #[must_use]
     pub fn lineage(&self) -> &str {
-        &self.lineage
+        &self.stored_run.lineage
     }
 
     /// Returns the broker epoch of the previous run, if that has ended before a shutdown began.
     #[must_use]
     pub fn crashed_epoch(&self) -> Option<BrokerEpoch> {
-        self.last_run
+        self.stored_run
+            .run
             .filter(|it| !it.is_stopping)
             .map(|it| it.id.broker_epoch)
     }
@@ -180,8 +240,10 @@ impl LogDirectory {
     #[must_use]
     pub fn may_predate(&self, run: RunId) -> bool {
         self.restart == Restart::Copied
+            || self.stored_run.is_from_kafka
             || self
-                .last_run
+                .stored_run
+                .run
                 .is_some_and(|it| it.id < run || it.id == run && !it.is_stopping)
     }
 
@@ -190,14 +252,15 @@ impl LogDirectory {
     pub fn lack_one_of_last_run<'a>(
         directories: impl Iterator<Item = &'a Self> + Clone,
     ) -> Option<bool> {
-        let runs = directories.filter_map(|it| it.last_run);
+        let runs = directories.filter_map(|it| it.stored_run.run);
         let expected = runs.clone().max_by_key(|it| it.id)?.directory_count;
         (expected > 0).then(|| runs.count() < expected)
     }
 
     /// Returns whether the broker has used another of `directories` without this one.
     pub fn has_missed_run<'a>(&self, mut directories: impl Iterator<Item = &'a Self>) -> bool {
-        self.last_run
+        self.stored_run
+            .run
             .is_some_and(|own| directories.any(|it| it.last_run() > Some(own.id)))
     }
 }

@@ -114,13 +114,7 @@ impl Registration {
                 .unwrap_or(BrokerEpoch::NONE),
             last_run_epochs: directories
                 .iter()
-                .map(|it| {
-                    (
-                        it.id(),
-                        it.last_run()
-                            .map_or(BrokerEpoch::NONE, |it| it.broker_epoch),
-                    )
-                })
+                .map(|it| (it.id(), it.last_run_epoch()))
                 .collect(),
         }
     }
