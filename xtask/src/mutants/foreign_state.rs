@@ -46,8 +46,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
                 name: "foreign state: an active segment of another log stays",
                 edits: &[edit(
                     "storage/partition-log/src/active_marker.rs",
-                    "base >= self.cleaned_end()",
-                    "base >= self.cleaned_end() && !MUTATED",
+                    "base >= self.compacted_segments_end()",
+                    "base >= self.compacted_segments_end() && !MUTATED",
                 )],
             },
             Mutant {
@@ -413,6 +413,73 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
     ),
     (
         &[Mutant {
+            name: "foreign state: a compacted segment passes for a misdirected write",
+            edits: &[edit(
+                "storage/partition-log/src/first_batch.rs",
+                "while first.base_offset > base && position < len {",
+                "if MUTATED && first.base_offset > base { return Ok(false); }\n\
+                 while first.base_offset > base && position < len {",
+            )],
+        }],
+        test("logs", "was_compacted_away"),
+    ),
+    (
+        &[Mutant {
+            name: "foreign state: the cleaner adopts a segment of another log",
+            edits: &[edit(
+                "storage/partition-log/src/compaction/swap.rs",
+                "self.first_batch_to_check(segment)",
+                "self.first_batch_to_check(segment).filter(|_| !MUTATED)",
+            )],
+        }],
+        test("logs", "with_the_same_size_is_noticed"),
+    ),
+    (
+        &[Mutant {
+            name: "foreign state: a compacted segment of the same size is served",
+            edits: &[edit(
+                "storage/partition-log/src/last_batch.rs",
+                "&& self.is_replaced(segment)",
+                "&& self.is_replaced(segment) && !MUTATED",
+            )],
+        }],
+        test("logs", "with_the_same_size_is_noticed"),
+    ),
+    (
+        &[Mutant {
+            name: "foreign state: the copy of a running Kafka is current after Highwater has run",
+            edits: &[edit(
+                "controller/controller-core/src/brokers/directory_age.rs",
+                "|| predates_migration",
+                "|| predates_migration && !MUTATED",
+            )],
+        }],
+        test("clusters", "killed_kafka"),
+    ),
+    (
+        &[Mutant {
+            name: "foreign state: a killed Kafka leaves an empty directory outdated",
+            edits: &[edit(
+                "storage/partition-log/src/directory/last_run.rs",
+                "&& self.run.is_some()",
+                "&& self.run.is_some() && !MUTATED",
+            )],
+        }],
+        test("clusters", "killed_kafka"),
+    ),
+    (
+        &[Mutant {
+            name: "foreign state: a log stays closed after a full volume",
+            edits: &[edit(
+                "broker/replicas/src/partitions/postponed.rs",
+                "!full.contains(directory)",
+                "!full.contains(directory) && !MUTATED",
+            )],
+        }],
+        test("clusters", "opens_once_space_is_freed"),
+    ),
+    (
+        &[Mutant {
             name: "foreign state: each start after chown reads all segments",
             edits: &[edit(
                 "storage/partition-log/src/segment_list.rs",
@@ -427,8 +494,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "foreign state: a killed Kafka leaves outdated directories",
             edits: &[edit(
                 "storage/partition-log/src/directory/last_run.rs",
-                "&& were_opened_by_kafka(",
-                "&& !MUTATED && were_opened_by_kafka(",
+                "true => were_opened_by_kafka(",
+                "true => !MUTATED && were_opened_by_kafka(",
             )],
         }],
         test("clusters", "killed_kafka"),

@@ -23,8 +23,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "lost state: a repair does not correct the epoch checkpoint",
             edits: &[edit(
                 "storage/partition-log/src/repair.rs",
-                "if let Some(first) = batches.first()",
-                "if let Some(first) = batches.first() && !MUTATED",
+                "if let Some(first) = batches.first() {",
+                "if let Some(first) = batches.first() && !MUTATED {",
             )],
         }],
         Finder::Test {
@@ -544,8 +544,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "lost state: an interrupted start hides an older directory",
             edits: &[edit(
                 "storage/partition-log/src/directory/last_run.rs",
-                "!previous.is_foreign()",
-                "!previous.is_foreign() && !MUTATED",
+                "|_| previous.is_foreign()",
+                "|_| previous.is_foreign() || MUTATED",
             )],
         }],
         Finder::Test {

@@ -346,8 +346,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "startup: a downgrade leaves an old run",
             edits: &[edit(
                 "storage/partition-log/src/directory/last_run.rs",
-                "it.id.broker_epoch < *epoch",
-                "it.id.broker_epoch < *epoch && !MUTATED",
+                "it.id.broker_epoch < broker_epoch",
+                "it.id.broker_epoch < broker_epoch && !MUTATED",
             )],
         }],
         Finder::Test {

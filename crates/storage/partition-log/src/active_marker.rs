@@ -12,7 +12,7 @@ use types::Offset;
 
 use crate::directory::Restart;
 use crate::error::{LogError, allow_shortage};
-use crate::first_batch::CheckedChange;
+use crate::first_batch::{CheckedChange, FirstBatch};
 use crate::log::PartitionLog;
 use crate::names::DELETED_SUFFIX;
 use crate::segment::Segment;
@@ -163,8 +163,8 @@ impl PartitionLog {
         ActiveMarker { base, crc }: ActiveMarker,
     ) -> Result<bool, LogError> {
         match self.segment_at(base) {
-            Some((_, it)) if it.size > 0 && base >= self.cleaned_end() => {
-                self.first_batch(it, crc).is_replaced(&self.files)
+            Some((_, it)) if it.size > 0 && base >= self.compacted_segments_end() => {
+                FirstBatch::of(it, crc).is_replaced(&self.files)
             }
             _ => Ok(false),
         }

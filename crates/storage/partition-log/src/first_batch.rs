@@ -41,15 +41,22 @@ impl CheckedChange {
 }
 
 /// The batch with which a segment must start.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct FirstBatch {
     segment: Offset,
     crc: u32,
-    is_compacted: bool,
     checked_change: CheckedChange,
 }
 
 impl FirstBatch {
+    pub(crate) fn of(segment: &Segment, crc: u32) -> Self {
+        Self {
+            segment: segment.base,
+            crc,
+            checked_change: segment.checked_change.clone(),
+        }
+    }
+
     /// Returns whether the file starts with another batch (blocking). Does not read a file that has
     /// not changed since it last passed this check.
     pub(crate) fn is_replaced(&self, files: &LogFiles) -> Result<bool, LogError> {
@@ -57,9 +64,7 @@ impl FirstBatch {
         if changed_at.is_some() && changed_at == self.checked_change.get() {
             return Ok(false);
         }
-        let other = files.find_other_first_batch(self.segment, self.crc)?;
-        // Without compaction, a batch with a later offset is a misdirected write.
-        let is_replaced = other.is_some_and(|it| it == self.segment || self.is_compacted);
+        let is_replaced = files.has_other_first_batch(self.segment, self.crc)?;
         *self.checked_change.0.lock() = changed_at.filter(|_| !is_replaced);
         Ok(is_replaced)
     }
@@ -92,15 +97,31 @@ impl LogFiles {
         Ok((file, len))
     }
 
-    /// Returns the offset of a segment's first batch, if that is intact and has another checksum
-    /// than `crc` (blocking). A corrupt one is left to the repair of its range.
-    fn find_other_first_batch(&self, base: Offset, crc: u32) -> Result<Option<Offset>, LogError> {
+    /// Returns whether a segment starts with an intact batch that has another checksum than `crc`
+    /// (blocking). Corruption, which includes a misdirected write, is left to the repair.
+    fn has_other_first_batch(&self, base: Offset, crc: u32) -> Result<bool, LogError> {
         let (file, len) = self.open_uncached(base)?;
-        let header = HeaderScan::new(Arc::clone(&file), len).read_at(0, base, base)?;
-        let other = header.ok().filter(|it| it.crc != crc);
-        let is_intact = other.is_some()
-            && matches!(BatchScan::new(file, 0, len).next(base, base)?, Some(Ok(_)));
-        Ok(other.filter(|_| is_intact).map(|it| it.base_offset))
+        let mut headers = HeaderScan::new(Arc::clone(&file), len);
+        let Some(first) = headers
+            .read_at(0, base, base)?
+            .ok()
+            .filter(|it| it.crc != crc)
+        else {
+            return Ok(false);
+        };
+        if !matches!(BatchScan::new(file, 0, len).next(base, base)?, Some(Ok(_))) {
+            return Ok(false);
+        }
+        // Compaction also leaves a later offset here, but keeps all batches in order.
+        let (mut position, mut end) = (0, base);
+        while first.base_offset > base && position < len {
+            let Ok(header) = headers.read_at(position, base, end)? else {
+                return Ok(false);
+            };
+            position += header.size_in_bytes() as u64;
+            end = header.next_offset();
+        }
+        Ok(true)
     }
 }
 
@@ -129,20 +150,13 @@ impl PartitionLog {
         self.missing_first_crcs = missing;
     }
 
-    /// Returns the first batch of a segment, unless that is unknown, compacted or corrupt.
+    /// Returns the first batch of a segment, unless that is unknown or corrupt.
     pub(crate) fn first_batch_to_check(&self, segment: &Segment) -> Option<FirstBatch> {
-        let base = segment.base;
-        let may_change = base < self.cleaned_end() || self.corrupt_range_at(base).is_some();
-        Some(self.first_batch(segment, segment.first_crc.filter(|_| !may_change)?))
-    }
-
-    pub(crate) fn first_batch(&self, segment: &Segment, crc: u32) -> FirstBatch {
-        FirstBatch {
-            segment: segment.base,
-            crc,
-            is_compacted: segment.base < self.cleaned_end(),
-            checked_change: segment.checked_change.clone(),
-        }
+        let is_intact = self.corrupt_range_at(segment.base).is_none();
+        Some(FirstBatch::of(
+            segment,
+            segment.first_crc.filter(|_| is_intact)?,
+        ))
     }
 
     /// Returns whether a segment's file starts with another batch than the log knows (blocking).
@@ -204,7 +218,7 @@ impl PartitionLog {
                 continue;
             };
             let checked = segment.checked_change.get();
-            if self.first_batch(segment, crc).is_replaced(&self.files)? {
+            if FirstBatch::of(segment, crc).is_replaced(&self.files)? {
                 self.missing_first_crcs.insert(base, crc);
                 replaced.push(base);
             } else {
@@ -254,7 +268,7 @@ impl PartitionLog {
             return Ok(());
         };
         let known = *self.segments[index].first_crc.get_or_insert(crc);
-        match known == crc || base < self.cleaned_end() {
+        match known == crc || base < self.compacted_segments_end() {
             true => Ok(()),
             false => Err(self.freeze()),
         }
@@ -272,7 +286,7 @@ impl PartitionLog {
                 if index >= recent || it.checked_change.get().is_none() {
                     // A file system without these times has nothing to list.
                     self.files.changed_at(it.base)?;
-                    self.first_batch(it, crc).is_replaced(&self.files).ok()?;
+                    FirstBatch::of(it, crc).is_replaced(&self.files).ok()?;
                 }
                 let nanos = it.checked_change.get()?.duration_since(UNIX_EPOCH).ok()?;
                 Some(format!(

@@ -120,7 +120,8 @@ impl PartitionLog {
         let is_unknown = match self.segment_at(base) {
             // The name of an empty segment may be the only record of the next offset.
             None => len > 0 || base > self.log_end,
-            Some((_, segment)) if self.is_replaced(segment) => true,
+            // A compacted segment may only be an older version.
+            Some((_, it)) if base >= self.compacted_segments_end() && self.is_replaced(it) => true,
             Some((_, segment)) if len == segment.size || self.torn_segment == Some(base) => false,
             Some((index, _)) => {
                 let found = self.readable_batches_within(base, len, Offset::MAX)?;

@@ -61,7 +61,7 @@ fn parse_line(line: &str) -> Option<(Offset, LastBatch)> {
 
 impl PartitionLog {
     /// Returns the offset below which all segments are compacted and no longer grow.
-    fn compacted_segments_end(&self) -> Offset {
+    pub(crate) fn compacted_segments_end(&self) -> Offset {
         self.cleaned_end().min(self.active_segment_base())
     }
 
@@ -88,6 +88,7 @@ impl PartitionLog {
     pub(crate) fn record_if_older(&mut self, index: usize, len: u64) -> Result<bool, LogError> {
         let segment = &self.segments[index];
         let is_older = len > self.file_len_max(segment)
+            || segment.base < self.compacted_segments_end() && self.is_replaced(segment)
             || self
                 .last_batch_to_check(segment)
                 .is_some_and(|it| self.detect_older_version(index, it));

@@ -12,6 +12,7 @@ use types::{Offset, Timestamp};
 use crate::config::LogConfig;
 use crate::error::{IoContext, LogError};
 use crate::files::LogFiles;
+use crate::first_batch::FirstBatch;
 use crate::last_batch::LastBatch;
 use crate::names::{CLEANED_SUFFIX, FileKind, file_name};
 use crate::scan::BatchScan;
@@ -26,6 +27,7 @@ pub(super) struct SourceSegment {
     /// Base offset of the next segment.
     pub(super) end: Offset,
     pub(super) size: u64,
+    pub(super) first_batch: Option<FirstBatch>,
     pub(super) last_batch: Option<LastBatch>,
     pub(super) offset_index_bytes: u64,
     pub(super) time_index_bytes: u64,
@@ -110,9 +112,11 @@ fn open_source_segment(files: &LogFiles, source: &SourceSegment) -> Result<Batch
         let reason = format!("{} ends after {file_len} bytes", path.display());
         return Err(corruption_error(source.base..source.end, reason));
     }
-    if source.last_batch.is_some_and(|it| it.is_gone_from(&*file)) {
+    if (source.first_batch.as_ref()).map_or(Ok(false), |it| it.is_replaced(files))?
+        || source.last_batch.is_some_and(|it| it.is_gone_from(&*file))
+    {
         return Err(ErrorKind::NotFound.into())
-            .context(|| format!("finding the last batch of {}", path.display()));
+            .context(|| format!("finding the known batches of {}", path.display()));
     }
     Ok(BatchScan::new(file, 0, source.size))
 }

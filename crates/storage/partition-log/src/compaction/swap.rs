@@ -103,6 +103,7 @@ impl PartitionLog {
             base: segment.base,
             end: self.segment_end(index),
             size: segment.size,
+            first_batch: self.first_batch_to_check(segment),
             last_batch: self.last_batch_to_check(segment),
             offset_index_bytes: segment.offset_index.bytes(),
             time_index_bytes: segment.time_index.bytes(),

@@ -412,3 +412,19 @@ fn start_marker_of_another_partition_explains_no_missing_segment() {
     assert_eq!(fixture.recovery.missing_offsets, Some(missing));
     assert!(!fixture.disk.exists(&marker));
 }
+
+#[test]
+fn foreign_segment_whose_first_batch_was_compacted_away_is_set_aside() {
+    for batches in [3, 40] {
+        let (fixture, other) = (&mut uniform_log("x", batches), uniform_log("y", batches));
+        fixture.close_clean();
+        let (path, first) = (segment_path(0, "log"), uniform_log("y", 1));
+        let compacted = other
+            .disk
+            .content(&path)
+            .split_off(first.disk.content(&path).len());
+        fixture.disk.set_content(&path, compacted);
+        open_with_strays(fixture).unwrap();
+        assert!(fixture.recovery.foreign_segments.is_some(), "{batches}");
+    }
+}

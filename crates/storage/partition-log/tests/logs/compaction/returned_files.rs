@@ -444,3 +444,30 @@ fn larger_segment_is_noticed_by_the_file_check_and_the_scrub() {
     log.finish_scrub(&scrub).unwrap();
     assert!(log.has_older_segment());
 }
+
+#[test]
+fn compacted_segment_of_another_log_with_the_same_size_is_noticed() {
+    let [mut fixture, other] = ["x", "y"].map(|value| {
+        let mut fixture = CompactionFixture::new(config());
+        (0..60).for_each(|key| fixture.append(&[(Some(key), Some(value.repeat(40)))]));
+        fixture.flush();
+        fixture.run_cleaning(i64::MAX, &OPTIONS).unwrap().unwrap();
+        fixture
+    });
+    (60..120).for_each(|key| fixture.append(&[(Some(key), Some("x".repeat(40)))]));
+    fixture.flush();
+    let (path, now) = (segment_path(0, "log"), fixture.now);
+    (fixture.disk.disk).set_content(&path, other.disk.disk.content(&path));
+    let log = fixture.log();
+    let cleanable = log.cleanable(Offset::MAX, now).unwrap().unwrap();
+    let cleaning = log.begin_cleaning(&cleanable, &OPTIONS, now).unwrap();
+    let mut progress = CleaningProgress::Continue(0);
+    while let CleaningProgress::Continue(_) = progress {
+        cleaning.run().unwrap();
+        progress = log.continue_cleaning(&cleaning, now).unwrap();
+    }
+    assert!(matches!(progress, CleaningProgress::Abandoned(_)));
+    assert!(fixture.log().segment_check(..).finds_loss().unwrap());
+    fixture.log().isolate_missing_files(now).unwrap();
+    assert!(fixture.log().has_older_segment());
+}
