@@ -461,8 +461,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "foreign state: a killed Kafka leaves an empty directory outdated",
             edits: &[edit(
                 "storage/partition-log/src/directory/last_run.rs",
-                "&& self.run.is_some()",
-                "&& self.run.is_some() && !MUTATED",
+                "|it| it.stored_run.is_from_kafka",
+                "|it| it.stored_run.is_from_kafka && !MUTATED",
             )],
         }],
         test("clusters", "killed_kafka"),
@@ -494,8 +494,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "foreign state: a killed Kafka leaves outdated directories",
             edits: &[edit(
                 "storage/partition-log/src/directory/last_run.rs",
-                "true => were_opened_by_kafka(",
-                "true => !MUTATED && were_opened_by_kafka(",
+                "&& were_opened_by_kafka(",
+                "&& !MUTATED && were_opened_by_kafka(",
             )],
         }],
         test("clusters", "killed_kafka"),

@@ -452,3 +452,14 @@ fn directories_of_a_killed_kafka_are_not_outdated_but_its_backups_are() {
         assert_eq!(try_write(fixture, 1), has_kafka_opened && is_kafka_last);
     }
 }
+
+#[test]
+fn empty_directory_without_its_hidden_files_is_not_outdated() {
+    let fixture = &mut start_ledger(1, setups().next().unwrap(), "");
+    restart_all_with(fixture, "/data,/b", |_, _| {});
+    restart_all_with(fixture, "/data,/b", |fixture, member| {
+        let marker = "/b/.kafka_cleanshutdown".as_ref();
+        fixture.disk(member).remove_file(marker).unwrap();
+    });
+    assert!(try_write(fixture, 1));
+}

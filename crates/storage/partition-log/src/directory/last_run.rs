@@ -60,8 +60,8 @@ impl StoredRun {
     ) -> Result<Self, LogError> {
         let content = read_if_present(disk, &directory.join(LAST_RUN_FILE))?.unwrap_or_default();
         let mut stored = Self::parse(&String::from_utf8_lossy(&content));
-        if stored.was_left_by_kafka(disk, directory, previous, listed) {
-            (stored.run, stored.is_from_kafka) = (None, true);
+        if may_be_from_kafka(previous, restart) && were_opened_by_kafka(disk, directory, listed) {
+            stored.set_from_kafka();
             let properties = [(KAFKA_PROPERTY, "true"), ("lineage", &stored.lineage)];
             allow_shortage(write_file(disk, directory, &properties))?;
         } else if let Some(run) = stored.find_foreign_run(disk, directory, previous, restart) {
@@ -81,22 +81,8 @@ impl StoredRun {
         }
     }
 
-    /// Returns whether Kafka was killed, or was running when the directory was copied.
-    fn was_left_by_kafka(
-        &self,
-        disk: &dyn Disk,
-        directory: &Path,
-        previous: &PreviousMarker,
-        listed: &[ListedDirectory],
-    ) -> bool {
-        let PreviousMarker::Running(marker) = previous else {
-            return false;
-        };
-        match listed.iter().any(is_replica) {
-            true => were_opened_by_kafka(disk, directory, listed),
-            // Without logs, it shows only that the clean shutdown marker is gone.
-            false => marker.is_empty() && self.run.is_some(),
-        }
+    fn set_from_kafka(&mut self) {
+        (self.run, self.is_from_kafka) = (None, true);
     }
 
     /// Returns the later run that a marker of Kafka or an earlier release shows. Highwater's own
@@ -163,6 +149,15 @@ impl LastRun {
     }
 }
 
+/// Returns whether Kafka may have been killed, or have been running when the directory was copied.
+fn may_be_from_kafka(previous: &PreviousMarker, restart: Restart) -> bool {
+    match previous {
+        PreviousMarker::Clean(_) => false,
+        // A machine crash under Highwater can also lose active markers, and leave zeros in an index.
+        PreviousMarker::Running(marker) => marker.is_empty() || restart != Restart::Unclean,
+    }
+}
+
 /// Returns whether Kafka has opened the logs, and has not closed them. It removes all active
 /// markers, and extends the index of each active segment with zeros.
 fn were_opened_by_kafka(disk: &dyn Disk, directory: &Path, listed: &[ListedDirectory]) -> bool {
@@ -204,6 +199,16 @@ impl DirectoryHandle {
 }
 
 impl LogDirectory {
+    /// Kafka leaves no trace in a directory without logs, so the other directories decide for it.
+    pub(super) fn share_kafka_run(directories: &mut [Self]) {
+        if directories.iter().any(|it| it.stored_run.is_from_kafka) {
+            let is_empty = |it: &&mut Self| !it.listed_directories().iter().any(is_replica);
+            for directory in directories.iter_mut().filter(is_empty) {
+                directory.stored_run.set_from_kafka();
+            }
+        }
+    }
+
     /// Returns the previous run, even if it has lost data.
     #[must_use]
     pub fn last_run(&self) -> Option<RunId> {

@@ -52,6 +52,7 @@ impl OpenedDirectories {
         }
         opened.check_unique_ids()?;
         opened.check_any_online()?;
+        LogDirectory::share_kafka_run(&mut opened.open);
         Ok(opened)
     }
 
