@@ -153,7 +153,7 @@ impl LastRun {
 fn may_be_from_kafka(previous: &PreviousMarker, restart: Restart) -> bool {
     match previous {
         PreviousMarker::Clean(_) => false,
-        // A machine crash under Highwater can also lose active markers, and leave zeros in an index.
+        // Under Highwater too, a machine crash can lose markers and leave zeros in an index.
         PreviousMarker::Running(marker) => marker.is_empty() || restart != Restart::Unclean,
     }
 }

@@ -157,24 +157,23 @@ fn foreign_segment_is_recognized_after_a_machine_crash() {
 
 #[test]
 fn batch_that_replaces_a_truncated_or_lost_one_is_not_foreign() {
-    for is_lost in [false, true] {
-        let fixture = &mut uniform_log("x", 0);
-        fixture.append(0, &["first"]);
+    for (batches, is_lost) in [(1, false), (1, true), (40, false)] {
+        let fixture = &mut uniform_log("x", batches);
+        let active = *segment_bases(fixture).last().unwrap();
         if is_lost {
             fixture.crash_machine(&mut Rng::new(1));
-            fixture
-                .disk
-                .set_content(&segment_path(0, "log"), Vec::new());
+            (fixture.disk).set_content(&segment_path(active, "log"), Vec::new());
             fixture.open();
         } else {
             let now = fixture.now;
-            fixture.log().truncate_to(Offset::ZERO, now).unwrap();
+            fixture.log().truncate_to(Offset(active), now).unwrap();
         }
-        fixture.append(1, &["second"]);
+        fixture.append(1, &["other"]);
         fixture.disk.flush_all();
         fixture.crash_machine(&mut Rng::new(1));
         open_with_strays(fixture).unwrap();
-        assert_eq!(fixture.log().log_end_offset(), Offset(1), "{is_lost}");
+        let end = fixture.log().log_end_offset();
+        assert_eq!(end, Offset(active + 1), "{batches} {is_lost}");
     }
 }
 

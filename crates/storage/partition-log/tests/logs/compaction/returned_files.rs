@@ -350,6 +350,8 @@ fn emptied_files_are_not_taken_for_compaction() {
 fn log_with_versions_of_the_same_size() -> (CompactionFixture, Vec<Vec<u8>>) {
     let (mut fixture, path) = (CompactionFixture::new(config()), segment_path(0, "log"));
     let mut versions = Vec::new();
+    // All versions start with this batch.
+    fixture.append(&[(Some(0), Some("a".into()))]);
     fixture.append(&[(Some(1), Some("a".into()))]);
     for value in ["b", "c"] {
         fixture.log().roll_before_next_append();
@@ -432,7 +434,7 @@ fn corrupt_last_batch_does_not_make_a_segment_older() {
 #[test]
 fn larger_segment_is_noticed_by_the_file_check_and_the_scrub() {
     let (mut fixture, _) = log_with_versions_of_the_same_size();
-    let larger = crate::support::batch(1, &["a much longer value than the current one"], 0);
+    let larger = crate::support::batch(1, &[&"x".repeat(200)], 0);
     fixture
         .disk
         .disk
