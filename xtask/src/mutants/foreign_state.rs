@@ -472,11 +472,33 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "foreign state: a log stays closed after a full volume",
             edits: &[edit(
                 "broker/replicas/src/partitions/postponed.rs",
-                "!full.contains(directory)",
-                "!full.contains(directory) && !MUTATED",
+                "!full.contains(&log.directory)",
+                "!full.contains(&log.directory) && !MUTATED",
             )],
         }],
         test("clusters", "opens_once_space_is_freed"),
+    ),
+    (
+        &[Mutant {
+            name: "foreign state: a failed recovery forgets the expected end",
+            edits: &[edit(
+                "broker/replicas/src/disks/directories.rs",
+                "postponed.contains(name)",
+                "postponed.contains(name) && !MUTATED",
+            )],
+        }],
+        test("clusters", "has_lacked_space"),
+    ),
+    (
+        &[Mutant {
+            name: "foreign state: a log that cannot be opened is not deleted",
+            edits: &[edit(
+                "broker/replicas/src/partitions/assignments.rs",
+                "&& removal == Removal::TopicDeleted",
+                "&& removal == Removal::TopicDeleted && !MUTATED",
+            )],
+        }],
+        test("clusters", "is_deleted_with_its_topic"),
     ),
     (
         &[Mutant {

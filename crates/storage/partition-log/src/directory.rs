@@ -372,7 +372,7 @@ impl LogDirectory {
         reason: StrayReason,
         wall: Timestamp,
     ) -> Result<(), LogError> {
-        self.expected_ends.take(partition);
+        self.expected_ends.remove(partition);
         strays::mark_stray(&self.environment, partition, topic_id, reason, wall)
     }
 

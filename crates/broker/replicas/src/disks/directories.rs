@@ -152,20 +152,9 @@ impl Replicas {
         cause: HostingError,
         effects: &mut Effects,
     ) {
-        let key = (topic, name.partition);
-        if let HostingError::Log(
-            index,
-            error @ (LogError::DiskFull { .. } | LogError::TooManyOpenFiles { .. }),
-        ) = &cause
-        {
-            if self.postponed_logs.add(key, *index) {
-                tracing::error!(partition = %name, %error,
-                    "cannot open the log of a partition: its replica is unavailable until the \
-                     broker has enough disk space and file descriptors");
-            }
+        if self.postponed_logs.add(topic, name, &cause) {
             return;
         }
-        self.postponed_logs.remove(key);
         match cause {
             HostingError::Offline => {
                 if self.offline_directories.add(topic, name.partition) {
@@ -403,10 +392,14 @@ impl Replicas {
     /// when they are opened, and the entries of absent logs. Call this once all replicas that
     /// existed at startup are hosted, deferred or postponed, and again after opening those.
     pub fn forget_expected_ends(&self) {
-        let has_deferred = !self.deferred_logs.is_empty() || !self.postponed_logs.is_empty();
+        let has_deferred = !self.deferred_logs.is_empty();
+        let postponed = self.postponed_logs.names();
+        let are_all_open = !has_deferred && postponed.is_empty();
         for directory in self.directories.lock().iter().flatten() {
-            directory.forget_expected_ends(|name| has_deferred && directory.had_log(name));
-            if !has_deferred && let Err(error) = directory.forget_absent_logs() {
+            directory.forget_expected_ends(|name| {
+                postponed.contains(name) || has_deferred && directory.had_log(name)
+            });
+            if are_all_open && let Err(error) = directory.forget_absent_logs() {
                 tracing::warn!(%error, "cannot remove obsolete checkpoint entries");
             }
         }

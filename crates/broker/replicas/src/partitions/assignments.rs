@@ -150,11 +150,11 @@ impl Replicas {
                 registration,
                 settings: settings.clone(),
             };
-            if let Some(removal) = removal
-                && self.host_replica(cx.now, &replica).is_ok()
-            {
-                self.stop_hosting(cx, topic.id, index, removal);
+            let Some(removal) = removal else { continue };
+            if let Err(error) = self.host_replica(cx.now, &replica) {
+                self.postponed_logs.add(topic.id, &replica.name, &error);
             }
+            self.stop_hosting(cx, topic.id, index, removal);
         }
     }
 
@@ -285,6 +285,11 @@ impl Replicas {
         self.branch_reports.remove((topic, index));
         self.elr_ages.remove((topic, index));
         self.substitutes.set_pending((topic, index), None);
+        if let Some(log) = self.postponed_logs.remove((topic, index))
+            && removal == Removal::TopicDeleted
+        {
+            self.delete_postponed_log(cx, topic, &log);
+        }
         let Some(hosted) = self.partitions.remove(topic, index) else {
             return;
         };

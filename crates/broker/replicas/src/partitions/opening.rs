@@ -258,14 +258,15 @@ fn open_log(
     }
     // The entries of a directory that was out of use may describe a deleted topic. A deleted
     // topic's log must leave them to its successor.
-    let ends = others
+    let with_entries = others
         .filter(|_| origins.image.topics().by_id(new.topic_id).is_some())
         .filter(|it| {
             partition.directory(local) == Some(it.id())
                 || !it.has_missed_run([directory].into_iter())
         })
         .filter(|it| !it.has_other_topic(name, new.topic_id).unwrap_or(false))
-        .map(|it| it.take_expected_end(name, Some(new.topic_id)));
+        .collect::<Vec<_>>();
+    let ends = (with_entries.iter()).map(|it| it.expected_end(name, Some(new.topic_id)));
     let expected = ExpectedLog {
         topic_id: Some(new.topic_id),
         end_min: ends.max().unwrap_or_default(),
@@ -305,8 +306,12 @@ fn open_log(
     let producers = log.producers_mut()?;
     producers.on_high_watermark(high_watermark);
     log_open_transactions(name, producers);
+    let cause = origins.record(directory, new, (&mut log, &recovery))?;
+    for other in with_entries {
+        other.forget_expected_end(name);
+    }
     Ok(OpenedLog {
-        cause: origins.record(directory, new, (&mut log, &recovery))?,
+        cause,
         log: Box::new(log),
         high_watermark,
         may_lack_records,

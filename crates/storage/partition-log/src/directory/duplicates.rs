@@ -77,7 +77,7 @@ impl LogDirectory {
         if !self.has_placeholder(partition) {
             return self.mark_stray(partition, topic_id, StrayReason::Duplicate, now.wall);
         }
-        self.expected_ends.take(partition);
+        self.expected_ends.remove(partition);
         delete_partition_directory(&self.environment, partition, topic_id)
     }
 }

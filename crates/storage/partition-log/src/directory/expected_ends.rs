@@ -44,10 +44,8 @@ impl ExpectedEndOffsets {
         Self(Mutex::new(ends.into_iter().collect()))
     }
 
-    /// Removes and returns a log's expected end offset. It applies only once, because a later log
-    /// of the same name belongs to another topic.
-    pub(super) fn take(&self, partition: &TopicPartition) -> Offset {
-        self.lock().remove(partition).unwrap_or(Offset::ZERO)
+    pub(super) fn remove(&self, partition: &TopicPartition) {
+        self.lock().remove(partition);
     }
 
     /// Drops the checkpoint entries of logs that were renamed for deletion just before a crash.
@@ -65,8 +63,8 @@ impl ExpectedEndOffsets {
         }
         let logs = BTreeSet::from_iter(of_kind(DirectoryKind::Log).map(|it| &it.partition));
         for partition in renamed.difference(&logs) {
-            self.take(partition);
-            environment.recent_logs.take(partition);
+            self.remove(partition);
+            environment.recent_logs.remove(partition);
             environment.forget_log(partition);
         }
     }
@@ -82,19 +80,19 @@ impl ExpectedEndOffsets {
 
 impl LogDirectory {
     /// Returns the end that this directory has recorded for a log that is about to be opened.
-    pub fn take_expected_end(
-        &self,
-        partition: &TopicPartition,
-        topic_id: Option<TopicId>,
-    ) -> Offset {
-        let is_recent = self
-            .environment
-            .recent_logs
-            .take(partition)
-            .is_some_and(|it| Some(it) == topic_id);
-        self.expected_ends
-            .take(partition)
-            .max(Offset(i64::from(is_recent)))
+    #[must_use]
+    pub fn expected_end(&self, partition: &TopicPartition, topic_id: Option<TopicId>) -> Offset {
+        let recent = self.environment.recent_logs.get(partition);
+        let is_recent = recent.is_some_and(|it| Some(it) == topic_id);
+        let recorded = self.expected_ends.lock().get(partition).copied();
+        (recorded.unwrap_or_default()).max(Offset(i64::from(is_recent)))
+    }
+
+    /// Discards the expected end of a log that has been opened or deleted. A later log of the same
+    /// name belongs to another topic.
+    pub fn forget_expected_end(&self, partition: &TopicPartition) {
+        self.environment.recent_logs.remove(partition);
+        self.expected_ends.remove(partition);
     }
 
     /// Discards the log end offsets that were read from the checkpoints at startup to detect lost

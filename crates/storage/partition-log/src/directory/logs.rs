@@ -1,15 +1,16 @@
-//! Opens the logs of a directory.
+//! Opens the logs of a directory, and deletes those that cannot be opened.
 
 use std::sync::Arc;
 
-use types::{Now, Offset, TopicPartition};
+use types::{Instant, Now, Offset, TopicId, TopicPartition};
 
-use super::strays::StrayReason;
-use super::{LogDirectory, Restart};
+use super::strays::{StrayReason, mark_stray};
+use super::{LogDirectory, Restart, rename_partition_directory};
 use crate::config::LogConfig;
 use crate::error::LogError;
 use crate::expectation::ExpectedLog;
 use crate::log::{PartitionLog, Recovery};
+use crate::names::DirectoryKind;
 use crate::owner_marker::{ForeignOwner, other_owner};
 
 impl LogDirectory {
@@ -30,7 +31,7 @@ impl LogDirectory {
         let last_id = self.last_topic_id(partition);
         expected.end_min = expected
             .end_min
-            .max(self.take_expected_end(partition, expected.topic_id));
+            .max(self.expected_end(partition, expected.topic_id));
         let found_id = self.topic_id_of(partition)?;
 
         // If the checkpoints describe this topic, its log is lost even if another's is here.
@@ -44,7 +45,7 @@ impl LogDirectory {
                     Some(owner) => (owner, StrayReason::Foreign),
                     None => (found, StrayReason::Unassigned),
                 };
-                self.mark_stray(partition, owner, reason, now.wall)?;
+                mark_stray(&self.environment, partition, owner, reason, now.wall)?;
                 had_other_topic = owner != topic_id && !had_records;
             }
             reinstated = self.reinstate_stray(partition, topic_id, expected, found_id)?;
@@ -73,7 +74,24 @@ impl LogDirectory {
             recovery.missing_offsets = None;
             log.record_displacement()?;
         }
+        self.forget_expected_end(partition);
         Ok((log, recovery))
+    }
+
+    /// Like [`PartitionLog::delete`], for a log that is not open. Its files are removed at `due`.
+    pub fn delete_unopened_log(
+        &self,
+        partition: &TopicPartition,
+        topic_id: TopicId,
+        due: Instant,
+    ) -> Result<(), LogError> {
+        self.forget_expected_end(partition);
+        if self.has_log_of(partition, topic_id)? {
+            let kind = DirectoryKind::Delete;
+            let path = rename_partition_directory(&self.environment, partition, topic_id, kind)?;
+            self.environment.schedule_removal(path, due);
+        }
+        Ok(())
     }
 
     /// Like [`LogDirectory::open_log`], but for the metadata log. The controller closes this log

@@ -67,9 +67,9 @@ impl RecentLogs {
         self.expected.lock().get(partition).copied()
     }
 
-    /// Removes a partition's entry of the previous run, and returns its topic ID.
-    pub(super) fn take(&self, partition: &TopicPartition) -> Option<TopicId> {
-        self.expected.lock().remove(partition)
+    /// Removes a partition's entry of the previous run.
+    pub(super) fn remove(&self, partition: &TopicPartition) {
+        self.expected.lock().remove(partition);
     }
 
     /// Forgets the entries of the previous run, except those of the logs that `may_be_opened`.
