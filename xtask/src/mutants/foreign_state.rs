@@ -331,6 +331,17 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
     ),
     (
         &[Mutant {
+            name: "foreign state: a transaction in offline partitions is forgotten",
+            edits: &[edit(
+                "broker/transaction-core/src/transactions/reconciliation.rs",
+                "false => coverage.pending().is_empty()",
+                "false => (MUTATED || coverage.pending().is_empty())",
+            )],
+        }],
+        test("clusters", "only_an_offline_partition_knows"),
+    ),
+    (
+        &[Mutant {
             name: "foreign state: a transaction ends without an offline partition",
             edits: &[edit(
                 "broker/transaction-core/src/transactions/reconciliation.rs",

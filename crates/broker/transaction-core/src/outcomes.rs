@@ -96,12 +96,6 @@ impl Outcomes {
         from.is_some_and(|it| it <= producer.epoch)
     }
 
-    /// Returns the topic of each partition that has a known marker of the producer.
-    pub(crate) fn topics_of(&self, id: ProducerId) -> impl Iterator<Item = TopicId> {
-        let markers = self.producers.get(&id).into_iter();
-        markers.flat_map(|it| it.runs.keys().map(|(topic, _)| *topic))
-    }
-
     /// Adds a marker of a prepared or completed transaction, unless it is known.
     pub(crate) fn add(&mut self, transaction: &Transaction, marker: &WrittenMarker) {
         let is_commit = matches!(

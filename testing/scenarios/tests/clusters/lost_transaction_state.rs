@@ -201,6 +201,20 @@ fn commit_reaches_forgotten_partition_that_outlasts_the_lookup_offline() {
 }
 
 #[test]
+fn transaction_that_only_an_offline_partition_knows_cannot_continue() {
+    let (ref mut fixture, producer) = start(true);
+    let copy = fixture.disk(COORDINATOR).copy();
+    producer.send(fixture, TOPICS[1]);
+    fixture.stop_node(TOPICS[1].1);
+    fixture.cluster.crash(COORDINATOR, Crash::Machine);
+    fixture.disk(COORDINATOR).restore(&copy);
+    fixture.start_node(COORDINATOR);
+    fixture.run_for_secs(45);
+    let error = producer.produce(fixture, TOPICS[0]);
+    assert_eq!(error, ErrorCode::InvalidProducerEpoch.code());
+}
+
+#[test]
 fn commit_after_missing_volume_fails_only_if_partitions_have_aborted() {
     for (seconds, error, aborted) in [
         (5, ErrorCode::None, &[][..]),

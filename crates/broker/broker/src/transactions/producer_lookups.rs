@@ -21,12 +21,12 @@ use replicas::runtime::shared::Shared;
 use replicas::runtime::sync::Mutex;
 use transaction_core::{Coverage, FENCING_EPOCH, ProducerReport, ProducerReports};
 use types::{
-    BrokerId, EpochSet, PartitionIndex, ProducerEpoch, ProducerId, Timestamp, TopicId, TopicName,
+    BrokerId, EpochSet, PartitionIndex, ProducerEpoch, ProducerId, Timestamp, TopicName,
     TopicPartition,
 };
 
 use super::TransactionCoordinator;
-use crate::api::access::{Topics, topic_without_acl_check};
+use crate::api::access::Topics;
 use crate::coordinator::Leadership;
 
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
@@ -123,7 +123,7 @@ impl ProducerLookups {
         });
         let Some(mut lookup) = finished else { return };
         let reports = ProducerReports {
-            coverage: lookup.coverage(&image),
+            coverage: lookup.coverage(),
             by_producer: lookup.by_producer,
         };
         let mut reconciled = Vec::new();
@@ -162,13 +162,10 @@ impl ProducerLookups {
 }
 
 impl Lookup {
-    fn coverage(&self, image: &Image) -> Coverage {
+    fn coverage(&self) -> Coverage {
         let missing = self.missing_partitions.iter();
         let pending = missing.filter(|(_, error)| **error != ErrorCode::TopicAuthorizationFailed);
-        let pending = Vec::from_iter(pending.map(|(partition, _)| {
-            let topic = topic_without_acl_check(image, partition.topic.as_str());
-            (topic.map_or(TopicId::ZERO, |it| it.id), partition.clone())
-        }));
+        let pending = Vec::from_iter(pending.map(|(partition, _)| partition.clone()));
         if self.missing_partitions.is_empty() {
             Coverage::Complete
         } else if pending.is_empty() {

@@ -38,9 +38,7 @@ fn open(index: i32, epoch: i16) -> ProducerReport {
 }
 
 fn offline() -> Coverage {
-    Pending(Vec::from(
-        [(1, "t"), (2, "unused")].map(|(id, name)| (TopicId::from_u128(id), partition(name, 9))),
-    ))
+    Pending(vec![partition("t", 9), partition("unused", 9)])
 }
 
 fn look_up(simulation: &mut Simulation, reports: &[ProducerReport], coverage: Coverage) {
@@ -454,11 +452,22 @@ fn written_late_marker_decides_a_transaction_in_doubt() {
 fn too_many_offline_partitions_fence_an_open_transaction() {
     for count in [1000, 1001] {
         let (mut simulation, running) = begin(TransactionVersion::EPOCH_BUMP);
-        let pending = (0..count).map(|it| (TopicId::from_u128(2), partition("unused", it)));
+        let pending = (0..count).map(|it| partition("unused", it));
         reconcile_after_timeout(&mut simulation, &Pending(pending.collect()));
         let ended = simulation.end_transaction(running, true);
         assert_eq!(ended.err(), (count > 1000).then_some(ProducerFenced));
     }
+}
+
+#[test]
+fn any_offline_partition_fences_producer_without_known_transaction() {
+    let (mut simulation, running) = begin(TransactionVersion::EPOCH_BUMP);
+    elect_uncleanly(&mut simulation, 1);
+    let coverage = Pending(vec![partition("unused", 9)]);
+    look_up(&mut simulation, &[], coverage.clone());
+    simulation.advance(Duration::from_secs(30));
+    look_up(&mut simulation, &[], coverage);
+    assert_eq!(simulation.add_partition(running, 0), Err(ProducerFenced));
 }
 
 #[test]

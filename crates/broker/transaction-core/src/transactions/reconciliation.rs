@@ -12,9 +12,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use coordinator_core::Step;
-use types::{
-    EpochSet, Instant, LeaderEpoch, ProducerEpoch, ProducerId, Timestamp, TopicId, TopicPartition,
-};
+use types::{EpochSet, Instant, LeaderEpoch, ProducerEpoch, ProducerId, Timestamp, TopicPartition};
 
 use super::{RECORDS_PER_BATCH_MAX, Transactions};
 use crate::late_markers::LATE_MARKERS_MAX;
@@ -85,13 +83,13 @@ pub struct ProducerReports {
 pub enum Coverage {
     Complete,
     /// These partitions have no leader, or their leader has not responded yet.
-    Pending(Vec<(TopicId, TopicPartition)>),
+    Pending(Vec<TopicPartition>),
     /// All missing reports were denied for lack of access, so waiting does not help.
     Denied,
 }
 
 impl Coverage {
-    fn pending(&self) -> &[(TopicId, TopicPartition)] {
+    fn pending(&self) -> &[TopicPartition] {
         match self {
             Self::Pending(partitions) => partitions,
             Self::Complete | Self::Denied => &[],
@@ -268,7 +266,8 @@ impl Transactions {
         let is_complete = *coverage == Coverage::Complete;
         let forgotten = match is_open {
             true => forgotten_partitions(&next, coverage),
-            false => (!self.uses_pending_topic(stored, reports, coverage)).then(Vec::new),
+            // A pending partition may have all records of a forgotten transaction.
+            false => coverage.pending().is_empty().then(Vec::new),
         };
         let has_lost_decision = reports.iter().any(|it| match it.epoch.cmp(&epoch) {
             Ordering::Greater => true,
@@ -301,20 +300,6 @@ impl Transactions {
         next.reconciled_epoch = branch;
         Ok(next)
     }
-
-    /// Returns whether a topic that the producer is known to use has a pending partition.
-    fn uses_pending_topic(
-        &self,
-        stored: &Transaction,
-        reports: &[ProducerReport],
-        coverage: &Coverage,
-    ) -> bool {
-        let known = (stored.partitions.iter()).chain(reports.iter().map(|it| &it.partition));
-        let names = BTreeSet::from_iter(known.map(|it| &it.topic));
-        let ids = BTreeSet::from_iter(self.outcomes.topics_of(stored.producer.id));
-        let mut pending = coverage.pending().iter();
-        pending.any(|(id, it)| ids.contains(id) || names.contains(&it.topic))
-    }
 }
 
 impl ProducerReport {
@@ -336,7 +321,7 @@ impl ProducerReport {
 /// they may be a part of it. Returns `None` if late markers cannot keep it atomic.
 fn forgotten_partitions(open: &Transaction, coverage: &Coverage) -> Option<Vec<TopicPartition>> {
     let mut forgotten = Vec::new();
-    for (_, partition) in coverage.pending() {
+    for partition in coverage.pending() {
         match open.late_markers.get(partition) {
             // It may have got that marker, and then joined this transaction.
             Some(Some(_)) => return None,
