@@ -99,10 +99,16 @@ impl PartitionLog {
         is_former_branch: bool,
     ) -> Result<(Offset, Option<Offset>), LogError> {
         let environment = &self.files.environment;
-        let checkpointed = environment
-            .log_offsets(self.partition())
-            .log_start
-            .unwrap_or_default();
+        let offsets = environment.log_offsets(self.partition());
+        let mut checkpointed = offsets.log_start.unwrap_or_default();
+        if restart.is_warm()
+            && !is_former_branch
+            && !self.is_other_copy(&listing.entries)
+            && !self.config.flushes_before_deletion
+        {
+            // The next checkpoint would have had the marker's offset.
+            checkpointed = checkpointed.max(self.marked_start);
+        }
         let confirmed = self.confirmed_start(checkpointed, restart)?;
         let may_lack_marker = listing.is_imported() || environment.is_imported;
         self.has_unconfirmed_start =

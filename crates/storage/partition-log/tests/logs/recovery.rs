@@ -298,6 +298,17 @@ fn epoch_starting_in_corrupt_batch_keeps_its_start_offset() {
 /// The log start offset is checkpointed only periodically, so a crash can bring back deleted
 /// records whose epochs are no longer in the epoch checkpoint.
 #[test]
+fn deleted_records_do_not_reappear_after_a_kill() {
+    let mut fixture = Fixture::new(small_config());
+    fixture.append(0, &["deleted", "kept"]);
+    let now = fixture.now;
+    fixture.log().advance_log_start(Offset(1), now).unwrap();
+    fixture.crash_process();
+    fixture.open();
+    assert_eq!(fixture.log().log_start_offset(), Offset(1));
+}
+
+#[test]
 fn records_that_reappear_after_crash_keep_their_leader_epochs() {
     let mut fixture = Fixture::new(small_config());
     for epoch in [0, 2, 5] {
@@ -310,7 +321,7 @@ fn records_that_reappear_after_crash_keep_their_leader_epochs() {
     let now = fixture.now;
     fixture.log().advance_log_start(Offset(18), now).unwrap();
     fixture.flush();
-    fixture.crash_process();
+    fixture.crash_machine(&mut Rng::new(1));
     fixture.open();
     let start = fixture.log().log_start_offset();
     assert!(start < Offset(18), "{start}");
