@@ -1,5 +1,6 @@
 //! What the catalogue records about all topics that have had one name.
 
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -45,7 +46,7 @@ impl Archive {
     /// Returns the topics, most recently deleted first.
     pub(super) fn newest_first(&self) -> Vec<(TopicId, &ArchivedTopic)> {
         let mut topics: Vec<_> = self.0.iter().map(|(id, topic)| (*id, topic)).collect();
-        topics.sort_by_key(|(_, it)| std::cmp::Reverse(it.deleted_at.unwrap_or(it.last_change)));
+        topics.sort_by_key(|(_, it)| Reverse(it.deleted_at.unwrap_or(it.last_change)));
         topics
     }
 }
@@ -65,17 +66,25 @@ impl ArchivedTopic {
     /// Describes the readable segments of a partition.
     pub(super) fn describe(&self, index: i32) -> RestoredPartition {
         let log = self.partitions.get(&index);
-        let segments: Vec<_> = log.into_iter().flat_map(readable).collect();
-        let (mut end_offset, mut missing) = (None, Vec::new());
-        for segment in &segments {
+        let mut segments: Vec<_> = log.into_iter().flat_map(readable).collect();
+        segments.sort_by_key(|it| (it.start_offset, Reverse(last_epoch(it))));
+        let (mut end_offset, mut missing, mut epoch) = (None, Vec::new(), None);
+        segments.retain(|segment| {
+            // An unclean election has discarded the later offsets of earlier epochs.
+            if last_epoch(segment) < epoch {
+                return false;
+            }
             if let Some(end) = end_offset.filter(|end| *end < segment.start_offset.0) {
                 missing.push(OffsetRange {
                     start_offset: end,
                     end_offset: segment.start_offset.0,
                 });
             }
-            end_offset = end_offset.max(Some(segment.end_offset.next().0));
-        }
+            let previous_end = end_offset.filter(|_| last_epoch(segment) == epoch);
+            end_offset = previous_end.max(Some(segment.end_offset.next().0));
+            epoch = last_epoch(segment);
+            true
+        });
         let log_start = log.map_or(Offset::ZERO, RemoteLog::reported_start);
         let timestamps = segments.iter().map(|segment| segment.max_timestamp.0);
         RestoredPartition {
@@ -89,6 +98,10 @@ impl ArchivedTopic {
             purged: log.is_some_and(RemoteLog::is_purging),
         }
     }
+}
+
+fn last_epoch(segment: &SegmentMetadata) -> Option<LeaderEpoch> {
+    segment.epochs.last().map(|(epoch, _)| *epoch)
 }
 
 /// Returns the segments that a restore can read, in the order of their start offsets.

@@ -13,13 +13,23 @@ fn id(number: u128) -> Uuid {
 
 /// Returns a segment whose ID and leader epoch are `number`.
 fn segment(number: u8, first: i64, last: i64, state: SegmentState) -> Change {
+    segment_in_epoch(number, number, first..=last, state)
+}
+
+fn segment_in_epoch(
+    number: u8,
+    epoch: u8,
+    offsets: std::ops::RangeInclusive<i64>,
+    state: SegmentState,
+) -> Change {
+    let (first, last) = offsets.into_inner();
     let metadata = SegmentMetadata {
         id: id(number.into()),
         start_offset: Offset(first),
         end_offset: Offset(last),
         max_timestamp: Timestamp(last),
         size: 100,
-        epochs: vec![(LeaderEpoch(number.into()), Offset(first))],
+        epochs: vec![(LeaderEpoch(epoch.into()), Offset(first))],
         is_txn_index_empty: true,
         custom: None,
     };
@@ -79,7 +89,7 @@ fn only_finished_segments_are_restorable_and_gaps_are_reported() {
         segment(1, 0, 9, CopyFinished),
         segment(2, 10, 29, CopyStarted),
         update(2, CopyFinished),
-        segment(3, 15, 19, CopyFinished),
+        segment_in_epoch(3, 2, 15..=19, CopyFinished),
         segment(4, 40, 49, CopyFinished),
         segment(5, 50, 59, CopyStarted),
     ];
@@ -90,6 +100,19 @@ fn only_finished_segments_are_restorable_and_gaps_are_reported() {
     assert_eq!((partition.segments, partition.bytes), (3, 300));
     assert_eq!(partition.timestamp_max, Some(49));
     assert_eq!(topic.last_epoch, Some(LeaderEpoch(5)));
+}
+
+#[test]
+fn records_that_an_election_has_discarded_are_not_restorable() {
+    for first in [0, 5] {
+        let changes = [
+            segment_in_epoch(1, 0, 0..=49, CopyFinished),
+            segment_in_epoch(2, 0, 50..=99, CopyFinished),
+            segment_in_epoch(3, 1, first..=9, CopyFinished),
+        ];
+        let archive = archive(changes.map(|change| (7, 0, change)));
+        assert_eq!(archive.0[&id(7)].describe(0).ranges(), [(0, 10)]);
+    }
 }
 
 #[test]
