@@ -416,7 +416,12 @@ fn empty_disk_with_old_metadata_does_not_lead_under_an_earlier_controller() {
 
 #[test]
 fn directories_of_a_killed_kafka_are_not_outdated_but_its_backups_are() {
-    for (has_kafka_opened, is_kafka_last) in [(true, true), (false, true), (true, false)] {
+    for (has_kafka_opened, is_kafka_last, crash) in [
+        (true, true, Crash::Process),
+        (false, true, Crash::Process),
+        (true, false, Crash::Process),
+        (true, true, Crash::Machine),
+    ] {
         let fixture = &mut start_ledger(1, setups().next().unwrap(), "");
         restart_all_with(fixture, "/data,/b", |_, _| {});
         stop_replicas(fixture);
@@ -425,8 +430,13 @@ fn directories_of_a_killed_kafka_are_not_outdated_but_its_backups_are() {
         restart_controller(fixture, is_kafka_last);
         recover(fixture);
         for (member, runs) in REPLICAS.into_iter().zip(runs) {
-            fixture.cluster.crash(member, Crash::Process);
+            fixture.cluster.crash(member, crash);
             let disk = fixture.disk(member);
+            // Kafka ignores the markers of a killed Highwater.
+            let removed: &[&str] = match crash {
+                Crash::Process => &[".deleted", "-running", "-canary"],
+                Crash::Machine => &[".deleted"],
+            };
             for (path, run) in paths.into_iter().zip(runs) {
                 disk.write_atomically(path.as_ref(), &run.unwrap()).unwrap();
             }
@@ -434,16 +444,14 @@ fn directories_of_a_killed_kafka_are_not_outdated_but_its_backups_are() {
                 .into_iter()
                 .flat_map(|it| disk.files_below(it.as_ref()))
             {
-                if [".deleted", "-running", "-canary"]
-                    .iter()
-                    .any(|it| file.contains(it))
-                {
+                if removed.iter().any(|it| file.contains(it)) {
                     disk.remove_file(file.as_ref()).unwrap();
                 }
             }
             if has_kafka_opened {
                 let index = format!("/data/{TOPIC}-0/{:020}.index", 0);
-                disk.write_atomically(index.as_ref(), &[0; 4096]).unwrap();
+                disk.write_atomically(index.as_ref(), &vec![0; 1 << 20])
+                    .unwrap();
             }
         }
         restart_controller(fixture, false);

@@ -60,7 +60,8 @@ impl StoredRun {
     ) -> Result<Self, LogError> {
         let content = read_if_present(disk, &directory.join(LAST_RUN_FILE))?.unwrap_or_default();
         let mut stored = Self::parse(&String::from_utf8_lossy(&content));
-        if may_be_from_kafka(previous, restart) && were_opened_by_kafka(disk, directory, listed) {
+        let padding = kafka_padding_min(previous, restart);
+        if padding.is_some_and(|it| were_opened_by_kafka(disk, directory, listed, it)) {
             stored.set_from_kafka();
             let properties = [(KAFKA_PROPERTY, "true"), ("lineage", &stored.lineage)];
             allow_shortage(write_file(disk, directory, &properties))?;
@@ -149,18 +150,27 @@ impl LastRun {
     }
 }
 
-/// Returns whether Kafka may have been killed, or have been running when the directory was copied.
-fn may_be_from_kafka(previous: &PreviousMarker, restart: Restart) -> bool {
+/// Returns how many zeros at the end of an index show that Kafka was killed, or was running when
+/// the directory was copied. Returns `None` after a clean shutdown.
+fn kafka_padding_min(previous: &PreviousMarker, restart: Restart) -> Option<u64> {
     match previous {
-        PreviousMarker::Clean(_) => false,
-        // Under Highwater too, a machine crash can lose markers and leave zeros in an index.
-        PreviousMarker::Running(marker) => marker.is_empty() || restart != Restart::Unclean,
+        PreviousMarker::Clean(_) => None,
+        // Under Highwater too, a machine crash can lose markers and leave some zeros in an index.
+        PreviousMarker::Running(marker) if !marker.is_empty() && restart == Restart::Unclean => {
+            Some(1 << 20)
+        }
+        PreviousMarker::Running(_) => Some(size_of::<u64>() as u64),
     }
 }
 
 /// Returns whether Kafka has opened the logs, and has not closed them. It removes all active
 /// markers, and extends the index of each active segment with zeros.
-fn were_opened_by_kafka(disk: &dyn Disk, directory: &Path, listed: &[ListedDirectory]) -> bool {
+fn were_opened_by_kafka(
+    disk: &dyn Disk,
+    directory: &Path,
+    listed: &[ListedDirectory],
+    padding: u64,
+) -> bool {
     let mut has_open_index = false;
     let logs = listed
         .iter()
@@ -168,7 +178,7 @@ fn were_opened_by_kafka(disk: &dyn Disk, directory: &Path, listed: &[ListedDirec
     for path in logs.map(|it| directory.join(&it.name)) {
         match disk.list(&path) {
             Ok(entries) if !ActiveMarker::is_among(&entries) => {
-                has_open_index = has_open_index || has_padded_index(disk, &path, &entries);
+                has_open_index = has_open_index || has_padded_index(disk, &path, &entries, padding);
             }
             _ => return false,
         }
@@ -176,13 +186,14 @@ fn were_opened_by_kafka(disk: &dyn Disk, directory: &Path, listed: &[ListedDirec
     has_open_index
 }
 
-/// Returns whether the last offset index of the log at `path` ends with an entry of zeros.
-fn has_padded_index(disk: &dyn Disk, path: &Path, entries: &[Entry]) -> bool {
+/// Returns whether the last offset index of the log at `path` has an entry of zeros `padding` bytes
+/// before its end.
+fn has_padded_index(disk: &dyn Disk, path: &Path, entries: &[Entry], padding: u64) -> bool {
     let is_index =
         |it: &&Entry| matches!(parse_file_name(&it.name), Some((_, FileKind::OffsetIndex)));
     let read_end = |index: &Entry| {
         let mut end = [0; size_of::<u64>()];
-        let position = index.len.checked_sub(end.len() as u64)?;
+        let position = index.len.checked_sub(padding)?;
         let file = disk.open(&path.join(&index.name), OpenMode::Read).ok()?;
         file.read_exact_at(&mut end, position).ok()?;
         Some(u64::from_be_bytes(end))
