@@ -3,7 +3,7 @@
 use super::catalog::Finder;
 use super::edits::{Mutant, edit};
 
-const fn test(target: &'static str, name: &'static str) -> Finder {
+pub(super) const fn test(target: &'static str, name: &'static str) -> Finder {
     Finder::Test { target, name }
 }
 
@@ -480,36 +480,25 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
     ),
     (
         &[Mutant {
-            name: "foreign state: a log stays closed after a full volume",
+            name: "foreign state: a kill brings deleted records back",
             edits: &[edit(
-                "broker/replicas/src/partitions/postponed.rs",
-                "!full.contains(&log.directory)",
-                "!full.contains(&log.directory) && !MUTATED",
+                "storage/partition-log/src/start_marker.rs",
+                "if restart.is_warm()",
+                "if !MUTATED && restart.is_warm()",
             )],
         }],
-        test("clusters", "opens_once_space_is_freed"),
+        test("logs", "do_not_reappear_after_a_kill"),
     ),
     (
         &[Mutant {
-            name: "foreign state: a failed recovery forgets the expected end",
+            name: "foreign state: a killed Highwater hides a killed Kafka",
             edits: &[edit(
-                "broker/replicas/src/disks/directories.rs",
-                "postponed.contains(name)",
-                "postponed.contains(name) && !MUTATED",
+                "storage/partition-log/src/directory/last_run.rs",
+                "Some(1 << 20)",
+                "(!MUTATED).then_some(1 << 20)",
             )],
         }],
-        test("clusters", "has_lacked_space"),
-    ),
-    (
-        &[Mutant {
-            name: "foreign state: a log that cannot be opened is not deleted",
-            edits: &[edit(
-                "broker/replicas/src/partitions/assignments.rs",
-                "&& removal == Removal::TopicDeleted",
-                "&& removal == Removal::TopicDeleted && !MUTATED",
-            )],
-        }],
-        test("clusters", "is_deleted_with_its_topic"),
+        test("clusters", "killed_kafka"),
     ),
     (
         &[Mutant {
@@ -527,8 +516,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "foreign state: a killed Kafka leaves outdated directories",
             edits: &[edit(
                 "storage/partition-log/src/directory/last_run.rs",
-                "&& were_opened_by_kafka(",
-                "&& !MUTATED && were_opened_by_kafka(",
+                "|it| were_opened_by_kafka(",
+                "|it| !MUTATED && were_opened_by_kafka(",
             )],
         }],
         test("clusters", "killed_kafka"),

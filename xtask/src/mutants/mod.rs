@@ -21,6 +21,7 @@ mod migration;
 mod min_isr;
 mod mistakes;
 mod permissions;
+mod postponed_logs;
 mod provenance;
 mod removed_logs;
 mod restores;

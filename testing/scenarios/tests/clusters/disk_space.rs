@@ -4,13 +4,8 @@ use std::path::Path;
 use std::time::Duration;
 
 use environment::Disk;
-use environment_sim::{Crash, DiskFault, DiskOperation};
 use protocol::messages::describe_log_dirs::DescribeLogDirsRequest;
-use scenarios::{
-    Fixture, Layout, TOPIC, TOPIC_RESOURCE, WORKLOAD_TOPIC, list_offsets_request, workload_settings,
-};
-
-use crate::ledger::{REPLICAS, assert_recovers_with, setups, start_ledger, try_write, write};
+use scenarios::{Fixture, Layout, WORKLOAD_TOPIC, list_offsets_request, workload_settings};
 
 fn start_with_workload(properties: &str) -> Fixture {
     let mut fixture = Fixture::new(Layout::Combined(1), properties);
@@ -72,77 +67,4 @@ fn full_volume_reports_zero_usable_bytes_until_space_is_freed() {
     fixture.wait_for_acks(50);
     fixture.run_for_secs(2);
     assert!(usable(&mut fixture) > 0);
-}
-
-/// Starts a member whose log cannot be recovered, because `operation` fails.
-fn start_without_space(fixture: &mut Fixture, member: usize, operation: DiskOperation) {
-    fixture.disk(member).inject(DiskFault {
-        operation,
-        path_contains: format!("/data/{TOPIC}-0/0"),
-        error: std::io::ErrorKind::StorageFull,
-        times: u32::MAX,
-    });
-    fixture.start_node(member);
-    fixture.run_for_secs(30);
-    assert!(fixture.broker(member).replica_views().is_empty());
-}
-
-#[test]
-fn log_that_cannot_be_recovered_on_a_full_volume_opens_once_space_is_freed() {
-    let fixture = &mut start_ledger(1, setups().next().unwrap(), "");
-    fixture.alter_config((TOPIC_RESOURCE, TOPIC), "internal.segment.bytes", "200");
-    (1..6).for_each(|number| write(fixture, number));
-    fixture.cluster.crash(2, Crash::Machine);
-    start_without_space(fixture, 2, DiskOperation::Write);
-    fixture.disk(2).clear_faults();
-    assert_recovers_with(fixture, &[0, 1, 2, 3, 4, 5]);
-}
-
-#[test]
-fn log_that_cannot_be_recovered_on_a_full_volume_is_deleted_with_its_topic() {
-    for is_running in [true, false] {
-        let fixture = &mut start_ledger(1, setups().next().unwrap(), "");
-        fixture.alter_config((TOPIC_RESOURCE, TOPIC), "internal.segment.bytes", "200");
-        (1..6).for_each(|number| write(fixture, number));
-        fixture.cluster.crash(2, Crash::Machine);
-        if is_running {
-            start_without_space(fixture, 2, DiskOperation::Write);
-            fixture.delete_topic(TOPIC);
-        } else {
-            fixture.delete_topic(TOPIC);
-            start_without_space(fixture, 2, DiskOperation::Write);
-        }
-        fixture.run_for_secs(70);
-        let entries = fixture.disk(2).list("/data".as_ref()).unwrap();
-        let left = entries.iter().find(|it| it.name.starts_with(TOPIC));
-        assert!(left.is_none(), "{is_running} {left:?}");
-    }
-}
-
-#[test]
-fn shortened_log_does_not_lead_although_its_first_recovery_has_lacked_space() {
-    for restarts in [false, true] {
-        let fixture = &mut start_ledger(1, setups().next().unwrap(), "");
-        fixture.alter_config((TOPIC_RESOURCE, TOPIC), "internal.segment.bytes", "200");
-        (1..5).for_each(|number| write(fixture, number));
-        let (disk, active) = (fixture.disk(1), format!("/data/{TOPIC}-0/{:020}.log", 4));
-        let backup = disk.read(active.as_ref()).unwrap();
-        write(fixture, 5);
-        fixture.run_for_secs(7);
-        for member in REPLICAS {
-            fixture.cluster.crash(member, Crash::Process);
-        }
-        disk.write_atomically(active.as_ref(), &backup).unwrap();
-        start_without_space(fixture, 1, DiskOperation::Open);
-        if restarts {
-            fixture.cluster.crash(1, Crash::Process);
-        }
-        disk.clear_faults();
-        if restarts {
-            fixture.start_node(1);
-        }
-        fixture.run_for_secs(30);
-        assert!(!try_write(fixture, 6), "{restarts}");
-        assert_recovers_with(fixture, &[0, 1, 2, 3, 4, 5]);
-    }
 }

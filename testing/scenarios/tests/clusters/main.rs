@@ -48,6 +48,7 @@ mod one_broker;
 mod one_partition;
 mod outdated_directories;
 mod pending_rewinds;
+mod postponed_logs;
 mod producing;
 mod removed_replicas;
 mod replaced_disks;

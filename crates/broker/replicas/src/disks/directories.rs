@@ -152,7 +152,7 @@ impl Replicas {
         cause: HostingError,
         effects: &mut Effects,
     ) {
-        if self.postponed_logs.add(topic, name, &cause) {
+        if self.postpone_log(topic, name, &cause) {
             return;
         }
         match cause {

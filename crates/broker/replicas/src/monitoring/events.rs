@@ -58,6 +58,7 @@ impl Explanations {
             LeadershipBlock::FullDisk => Cause::DiskFull,
             LeadershipBlock::Incomplete => Cause::IncompleteLog,
             LeadershipBlock::NoFileDescriptors => Cause::NoFileDescriptors,
+            LeadershipBlock::NotOpen => return,
             LeadershipBlock::SlowDisk => Cause::DiskSlow,
         };
         self.0

@@ -18,7 +18,7 @@ use crate::{PartitionKey, Replicas};
 
 /// Why a broker stops hosting a partition.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Removal {
+pub(super) enum Removal {
     TopicDeleted,
     Reassigned,
     /// The metadata lacks the replica, but does not prove that its records were meant to go.
@@ -152,7 +152,7 @@ impl Replicas {
             };
             let Some(removal) = removal else { continue };
             if let Err(error) = self.host_replica(cx.now, &replica) {
-                self.postponed_logs.add(topic.id, &replica.name, &error);
+                self.postpone_log(topic.id, &replica.name, &error);
             }
             self.stop_hosting(cx, topic.id, index, removal);
         }
@@ -180,6 +180,8 @@ impl Replicas {
             // Its log is deferred, or could not be opened.
             if self.offline_directories.contains_replica(topic_id, index) {
                 self.report_offline_replica(image, (topic_id, index));
+            } else if after.replicas.len() > 1 && !self.deferred_logs.contains((topic_id, index)) {
+                self.withdraw_unopened_replica((topic_id, index));
             }
             return;
         };
@@ -285,16 +287,12 @@ impl Replicas {
         self.branch_reports.remove((topic, index));
         self.elr_ages.remove((topic, index));
         self.substitutes.set_pending((topic, index), None);
-        if let Some(log) = self.postponed_logs.remove((topic, index))
-            && removal == Removal::TopicDeleted
-        {
-            self.delete_postponed_log(cx, topic, &log);
-        }
+        self.directory_assignments.remove_replica((topic, index));
+        self.remove_postponed_log(cx, (topic, index), removal);
         let Some(hosted) = self.partitions.remove(topic, index) else {
             return;
         };
         self.fetcher.remove_partition((topic, index));
-        self.directory_assignments.remove_replica((topic, index));
         self.abandon_move(cx, (topic, index));
         if removal == Removal::Unconfirmed {
             tracing::warn!(

@@ -18,6 +18,7 @@ use super::{HostedPartition, PartitionSettings};
 use crate::Replicas;
 use crate::disks::checkpoints::on_checkpoint_error;
 use crate::disks::directories::HostingError;
+use crate::reports::directory_assignments::LeadershipBlock;
 use crate::runtime::context::Context;
 
 /// Number of logs that are opened together. It limits the time for which the directories are
@@ -141,7 +142,7 @@ impl Replicas {
     /// Opens a replica's log and adds the partition to the table.
     pub(super) fn host_replica(&self, now: Now, new: &NewReplica<'_>) -> Result<(), HostingError> {
         let location = self.locate(now, new)?;
-        let opened = open_log(&self.origins(&self.directories.lock()), now, new, location);
+        let opened = self.open_log(&self.origins(&self.directories.lock()), now, new, location);
         self.add_to_table(now, new, location, opened)
     }
 
@@ -166,7 +167,7 @@ impl Replicas {
         let guard = self.directories.lock();
         let origins = self.origins(&guard);
         let opened = self.map_logs_in_parallel(&located, |&(new, location)| {
-            let opened = open_log(&origins, now, new, location);
+            let opened = self.open_log(&origins, now, new, location);
             self.directories.note_progress();
             opened
         });
@@ -176,6 +177,20 @@ impl Replicas {
                 fail(new, error);
             }
         }
+    }
+
+    fn open_log(
+        &self,
+        origins: &Origins<'_>,
+        now: Now,
+        new: &NewReplica<'_>,
+        location: Location,
+    ) -> Result<OpenedLog, LogError> {
+        let history = self
+            .postponed_logs
+            .history_of((new.topic_id, new.name.partition));
+        let earlier = history.map(|it| self.origins_with(origins.directories, &it));
+        recover_log(earlier.as_ref().unwrap_or(origins), now, new, location)
     }
 
     fn locate(&self, now: Now, new: &NewReplica<'_>) -> Result<Location, HostingError> {
@@ -228,13 +243,14 @@ impl Replicas {
             new.settings.clone(),
         );
         hosted.lock().lacks_directory = cause == Some(Cause::MissingDirectory);
+        self.unblock_leadership(&hosted, LeadershipBlock::NotOpen);
         self.partitions.insert(hosted);
         Ok(())
     }
 }
 
 /// Opens and recovers a log, and loads its producer state.
-fn open_log(
+fn recover_log(
     origins: &Origins<'_>,
     now: Now,
     new: &NewReplica<'_>,

@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use metadata::{
-    DirectoryAge, HistoryStamp, INCOMPLETE_DIRECTORY, Image, LOST_DIRECTORY, PartitionRegistration,
-    StampCheck,
+    DirectoryAge, DirectoryHistory, HistoryStamp, INCOMPLETE_DIRECTORY, Image, LOST_DIRECTORY,
+    PartitionRegistration, StampCheck,
 };
 use partition_log::{EndPosition, LogDirectory, LogError, PartitionLog, Recovery, RunId};
 use types::{
@@ -293,8 +293,16 @@ impl Origins<'_> {
 
 impl Replicas {
     pub(crate) fn origins<'a>(&'a self, directories: &'a [Option<LogDirectory>]) -> Origins<'a> {
+        let history = self.shared.image.load().directory_history(self.shared.id);
+        self.origins_with(directories, &history)
+    }
+
+    pub(super) fn origins_with<'a>(
+        &'a self,
+        directories: &'a [Option<LogDirectory>],
+        history: &DirectoryHistory,
+    ) -> Origins<'a> {
         let (local, image) = (self.shared.id, self.shared.image.load());
-        let history = image.directory_history(local);
         let missing = if !history.missing_directories.is_empty() {
             MissingDirectories::Recorded
         } else if image.has_recorded_run(local) {

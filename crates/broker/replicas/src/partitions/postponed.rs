@@ -4,10 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use metadata::{Delta, Image, PartitionChange, TopicChange};
-use partition_log::LogError;
+use metadata::{Delta, DirectoryHistory, Image, PartitionChange, TopicChange};
+use partition_log::{LogError, StrayReason};
 use types::{TopicId, TopicPartition};
 
+use super::assignments::Removal;
 use crate::disks::directories::HostingError;
 use crate::runtime::context::Context;
 use crate::runtime::deadlines::{Task, TimerEvent};
@@ -27,43 +28,22 @@ struct State {
 }
 
 #[derive(Debug)]
-pub(crate) struct PostponedLog {
+struct PostponedLog {
     name: TopicPartition,
     /// Index of the log directory.
     directory: usize,
+    /// As of the first attempt. The controller resets it once the broker is in all its ISRs.
+    history: DirectoryHistory,
 }
 
 impl PostponedLogs {
-    /// Postpones a log if its `failure` is temporary, and returns whether it is.
-    pub(crate) fn add(
-        &self,
-        topic: TopicId,
-        name: &TopicPartition,
-        failure: &HostingError,
-    ) -> bool {
-        let key = (topic, name.partition);
-        let &HostingError::Log(
-            directory,
-            ref error @ (LogError::DiskFull { .. } | LogError::TooManyOpenFiles { .. }),
-        ) = failure
-        else {
-            self.remove(key);
-            return false;
-        };
-        let log = PostponedLog {
-            name: name.clone(),
-            directory,
-        };
-        if locked(&self.0).logs.insert(key, log).is_none() {
-            tracing::error!(partition = %name, %error,
-                "cannot open the log of a partition: its replica is unavailable until the broker \
-                 has enough disk space and file descriptors");
-        }
-        true
+    pub(super) fn remove(&self, key: PartitionKey) {
+        locked(&self.0).logs.remove(&key);
     }
 
-    pub(super) fn remove(&self, key: PartitionKey) -> Option<PostponedLog> {
-        locked(&self.0).logs.remove(&key)
+    /// Returns the history by which a log must be judged, if it is postponed.
+    pub(super) fn history_of(&self, key: PartitionKey) -> Option<DirectoryHistory> {
+        locked(&self.0).logs.get(&key).map(|it| it.history.clone())
     }
 
     pub(crate) fn names(&self) -> BTreeSet<TopicPartition> {
@@ -77,6 +57,44 @@ impl PostponedLogs {
 }
 
 impl Replicas {
+    /// Postpones a log if its `failure` is temporary, and returns whether it is.
+    pub(crate) fn postpone_log(
+        &self,
+        topic: TopicId,
+        name: &TopicPartition,
+        failure: &HostingError,
+    ) -> bool {
+        let key = (topic, name.partition);
+        let &HostingError::Log(
+            directory,
+            ref error @ (LogError::DiskFull { .. } | LogError::TooManyOpenFiles { .. }),
+        ) = failure
+        else {
+            self.postponed_logs.remove(key);
+            return false;
+        };
+        let history = self.postponed_logs.history_of(key).unwrap_or_else(|| {
+            tracing::error!(partition = %name, %error,
+                "cannot open the log of a partition: its replica is unavailable until the broker \
+                 has enough disk space and file descriptors");
+            self.shared.image.load().directory_history(self.shared.id)
+        });
+        let log = PostponedLog {
+            name: name.clone(),
+            directory,
+            history,
+        };
+        locked(&self.postponed_logs.0).logs.insert(key, log);
+        true
+    }
+
+    /// Returns whether a postponed log may be an older copy. A restart would no longer notice that
+    /// once its directory has stored this run.
+    pub fn has_unexamined_logs(&self) -> bool {
+        let state = locked(&self.postponed_logs.0);
+        (state.logs.values()).any(|it| it.history.age.newer_epoch().is_some())
+    }
+
     pub(super) fn schedule_postponed_logs(&self, cx: &mut Context<'_>) {
         let mut state = locked(&self.postponed_logs.0);
         if !state.logs.is_empty() && !std::mem::replace(&mut state.is_scheduled, true) {
@@ -93,17 +111,11 @@ impl Replicas {
         let full = Vec::from_iter(online.filter(|it| it.1.is_full()).map(|it| it.0));
         let (mut state, mut delta) = (locked(&self.postponed_logs.0), Delta::default());
         state.is_scheduled = false;
-        state.logs.retain(|&(topic_id, index), log| {
-            let assigned = image.topics().by_id(topic_id).and_then(|topic| {
-                let partition = topic.partitions.get(&index)?;
-                partition
-                    .replicas
-                    .contains(&self.shared.id)
-                    .then_some((topic, partition))
-            });
-            if let Some((topic, partition)) = assigned.filter(|_| !full.contains(&log.directory)) {
+        for (&(topic_id, index), log) in &state.logs {
+            let partition = image.partition(topic_id, index);
+            if let Some(partition) = partition.filter(|_| !full.contains(&log.directory)) {
                 let change = delta.topics.entry(topic_id).or_insert_with(|| TopicChange {
-                    name: topic.name.clone(),
+                    name: log.name.topic.clone(),
                     created: false,
                     partitions: BTreeMap::new(),
                     absent_partitions: BTreeMap::new(),
@@ -113,26 +125,34 @@ impl Replicas {
                     .partitions
                     .insert(index, PartitionChange { before, after });
             }
-            assigned.is_some()
-        });
+        }
         delta
     }
 
-    /// Deletes the log of a deleted topic without opening it, which would need the space that its
-    /// deletion frees.
-    pub(super) fn delete_postponed_log(
+    /// Deletes a log or sets it aside, if it is postponed. Opening it first would need the space
+    /// that its removal is meant to free.
+    pub(super) fn remove_postponed_log(
         &self,
         cx: &mut Context<'_>,
-        topic: TopicId,
-        PostponedLog { name, directory }: &PostponedLog,
+        key: PartitionKey,
+        removal: Removal,
     ) {
-        let image = self.shared.image.load();
+        let Some(log) = locked(&self.postponed_logs.0).logs.remove(&key) else {
+            return;
+        };
+        let (image, name) = (self.shared.image.load(), &log.name);
         let settings = self.shared.partition_settings(&image, name.topic.as_str());
         let at = cx.now.instant + settings.log.file_delete_delay_ms;
-        if let Some(Some(directory)) = self.directories.lock().get(*directory)
-            && let Err(error) = directory.delete_unopened_log(name, topic, at)
-        {
-            tracing::error!(partition = %name, %error, "cannot delete the log of a partition");
+        if let Some(Some(directory)) = self.directories.lock().get(log.directory) {
+            directory.forget_expected_end(name);
+            let removed = (directory.has_log_of(name, key.0)).and_then(|exists| match removal {
+                _ if !exists => Ok(()),
+                Removal::TopicDeleted => directory.delete_unopened_log(name, key.0, at),
+                _ => directory.mark_stray(name, key.0, StrayReason::Unassigned, cx.now.wall),
+            });
+            if let Err(error) = removed {
+                tracing::error!(partition = %name, %error, "cannot delete the log of a partition");
+            }
         }
         (self.shared.deadlines).schedule(at, TimerEvent::DeletedLogs, cx.out);
     }

@@ -49,7 +49,8 @@ impl Replicas {
                      directory");
                 let marked = match image.partition(topic, name.partition) {
                     Some(_) => {
-                        self.remove_unopened_log(now, &image, (index, directory), name, disposal)
+                        let (location, log) = ((index, directory), (topic, name));
+                        self.remove_unopened_log(now, &image, location, log, disposal)
                     }
                     None => directory.mark_stray(name, topic, StrayReason::Unassigned, now.wall),
                 };
@@ -85,7 +86,7 @@ impl Replicas {
         now: Now,
         image: &Image,
         (index, directory): (usize, &LogDirectory),
-        name: &TopicPartition,
+        (topic, name): (TopicId, &TopicPartition),
         disposal: Disposal,
     ) -> Result<(), LogError> {
         let settings = self.shared.partition_settings(image, name.topic.as_str());
@@ -93,7 +94,9 @@ impl Replicas {
             stray_percent_max: settings.stray_percent_max,
             ..ExpectedLog::default()
         };
-        let (mut log, _) = directory.open_log(name, expected, settings.log, now)?;
+        let Ok((mut log, _)) = directory.open_log(name, expected, settings.log, now) else {
+            return directory.mark_stray(name, topic, StrayReason::Unassigned, now.wall);
+        };
         let high_watermark = directory
             .checkpointed_high_watermark(name)
             .unwrap_or_default();

@@ -47,6 +47,8 @@ pub(crate) enum LeadershipBlock {
     Frozen,
     /// The broker cannot open the files that an append needs.
     NoFileDescriptors,
+    /// The log could not be opened.
+    NotOpen,
     /// The disk cannot keep up with the writes.
     SlowDisk,
 }
@@ -246,6 +248,11 @@ impl Replicas {
         locked(&self.directory_assignments.state).block(key, reason)
     }
 
+    /// Like [`Self::block_leadership`], for a replica whose log could not be opened.
+    pub(crate) fn withdraw_unopened_replica(&self, key: PartitionKey) {
+        locked(&self.directory_assignments.state).block(key, LeadershipBlock::NotOpen);
+    }
+
     /// Reports the placeholder directory of a replica once more, which removes the replica from the
     /// ISR and the ELR.
     pub(crate) fn report_blocked_again(&self, hosted: &HostedPartition) {
@@ -295,14 +302,19 @@ impl Replicas {
             // Skip replicas that are no longer hosted, or whose directory has failed in the
             // meantime.
             let offline = self.offline_directories.ids();
-            let State { queued, moved, .. } = &mut *state;
+            let State {
+                queued,
+                moved,
+                blocked,
+                ..
+            } = &mut *state;
             moved.retain(|key, _| queued.contains_key(key));
             queued.retain(|key, directory| match self.partitions.get(key.0, key.1) {
                 Some(_) => !offline.contains(directory) || moved.contains_key(key),
-                None => {
-                    (moved.contains_key(key) || *directory == INCOMPLETE_DIRECTORY)
-                        && self.offline_directories.contains_replica(key.0, key.1)
+                None if self.offline_directories.contains_replica(key.0, key.1) => {
+                    moved.contains_key(key) || *directory == INCOMPLETE_DIRECTORY
                 }
+                None => (blocked.get(key)).is_some_and(|it| it.contains(&LeadershipBlock::NotOpen)),
             });
             let later = state.queued.keys().nth(REPLICAS_PER_REQUEST_MAX).copied();
             let rest = later.map(|key| state.queued.split_off(&key));

@@ -85,12 +85,9 @@ impl LogDirectory {
         topic_id: TopicId,
         due: Instant,
     ) -> Result<(), LogError> {
-        self.forget_expected_end(partition);
-        if self.has_log_of(partition, topic_id)? {
-            let kind = DirectoryKind::Delete;
-            let path = rename_partition_directory(&self.environment, partition, topic_id, kind)?;
-            self.environment.schedule_removal(path, due);
-        }
+        let kind = DirectoryKind::Delete;
+        let path = rename_partition_directory(&self.environment, partition, topic_id, kind)?;
+        self.environment.schedule_removal(path, due);
         Ok(())
     }
 

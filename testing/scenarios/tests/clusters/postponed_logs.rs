@@ -1,0 +1,136 @@
+//! Logs whose recovery fails for lack of disk space.
+
+use environment::Disk as _;
+use environment_sim::{Crash, DiskFault, DiskOperation};
+use scenarios::{Fixture, TOPIC, TOPIC_RESOURCE};
+
+use crate::ledger::{
+    REPLICAS, assert_recovers_with, leader, set_aside, setups, start_ledger, try_write, write,
+};
+use crate::restores::back_up;
+
+/// Starts a member whose log cannot be recovered, because `operation` fails.
+fn start_without_space(fixture: &mut Fixture, member: usize, operation: DiskOperation) {
+    fixture.disk(member).inject(DiskFault {
+        operation,
+        path_contains: format!("/data/{TOPIC}-0/0"),
+        error: std::io::ErrorKind::StorageFull,
+        times: u32::MAX,
+    });
+    fixture.start_node(member);
+    fixture.run_for_secs(30);
+    assert!(fixture.broker(member).replica_views().is_empty());
+}
+
+#[test]
+fn log_that_cannot_be_recovered_on_a_full_volume_opens_once_space_is_freed() {
+    let fixture = &mut start_ledger(1, setups().next().unwrap(), "");
+    fixture.alter_config((TOPIC_RESOURCE, TOPIC), "internal.segment.bytes", "200");
+    (1..6).for_each(|number| write(fixture, number));
+    fixture.cluster.crash(2, Crash::Machine);
+    start_without_space(fixture, 2, DiskOperation::Write);
+    fixture.disk(2).clear_faults();
+    assert_recovers_with(fixture, &[0, 1, 2, 3, 4, 5]);
+}
+
+#[test]
+fn log_that_cannot_be_recovered_on_a_full_volume_is_deleted_with_its_topic() {
+    for is_running in [true, false] {
+        let fixture = &mut start_ledger(1, setups().next().unwrap(), "");
+        fixture.alter_config((TOPIC_RESOURCE, TOPIC), "internal.segment.bytes", "200");
+        (1..6).for_each(|number| write(fixture, number));
+        fixture.cluster.crash(2, Crash::Machine);
+        if is_running {
+            start_without_space(fixture, 2, DiskOperation::Write);
+            fixture.delete_topic(TOPIC);
+        } else {
+            fixture.delete_topic(TOPIC);
+            start_without_space(fixture, 2, DiskOperation::Write);
+        }
+        fixture.run_for_secs(70);
+        let entries = fixture.disk(2).list("/data".as_ref()).unwrap();
+        let left = entries.iter().find(|it| it.name.starts_with(TOPIC));
+        assert!(left.is_none(), "{is_running} {left:?}");
+    }
+}
+
+#[test]
+fn shortened_log_does_not_lead_although_its_first_recovery_has_lacked_space() {
+    for restarts in [false, true] {
+        let fixture = &mut start_ledger(1, setups().next().unwrap(), "");
+        fixture.alter_config((TOPIC_RESOURCE, TOPIC), "internal.segment.bytes", "200");
+        // Only the high watermark then shows the loss.
+        fixture.alter_config((TOPIC_RESOURCE, TOPIC), "flush.messages", "1000");
+        (1..5).for_each(|number| write(fixture, number));
+        let (disk, active) = (fixture.disk(1), format!("/data/{TOPIC}-0/{:020}.log", 4));
+        let backup = disk.read(active.as_ref()).unwrap();
+        write(fixture, 5);
+        fixture.run_for_secs(7);
+        for member in REPLICAS {
+            fixture.cluster.crash(member, Crash::Process);
+        }
+        disk.write_atomically(active.as_ref(), &backup).unwrap();
+        start_without_space(fixture, 1, DiskOperation::Open);
+        if restarts {
+            fixture.cluster.crash(1, Crash::Process);
+        }
+        disk.clear_faults();
+        if restarts {
+            fixture.start_node(1);
+        }
+        fixture.run_for_secs(30);
+        assert!(!try_write(fixture, 6), "{restarts}");
+        assert_recovers_with(fixture, &[0, 1, 2, 3, 4, 5]);
+    }
+}
+
+#[test]
+fn last_leader_without_space_yields_to_an_eligible_replica() {
+    let fixture = &mut start_ledger(1, setups().next().unwrap(), "");
+    fixture.alter_config((TOPIC_RESOURCE, TOPIC), "min.insync.replicas", "2");
+    REPLICAS.into_iter().for_each(|it| fixture.stop_node(it));
+    start_without_space(fixture, 3, DiskOperation::Open);
+    fixture.start_node(2);
+    fixture.wait_until("another leader", |it| leader(it) == Some(2));
+    fixture.disk(3).clear_faults();
+    assert_recovers_with(fixture, &[0]);
+}
+
+#[test]
+fn reassigned_log_is_set_aside_without_being_opened() {
+    for is_running in [true, false] {
+        let fixture = &mut start_ledger(1, setups().next().unwrap(), "");
+        fixture.cluster.crash(3, Crash::Process);
+        if is_running {
+            start_without_space(fixture, 3, DiskOperation::Open);
+            fixture.reassign(TOPIC, &[2, 3]);
+        } else {
+            fixture.reassign(TOPIC, &[2, 3]);
+            fixture.run_for_secs(15);
+            start_without_space(fixture, 3, DiskOperation::Open);
+        }
+        fixture.run_for_secs(5);
+        assert_eq!(set_aside(fixture, 3), [0], "{is_running}");
+    }
+}
+
+#[test]
+fn older_copy_is_reported_although_it_opens_late() {
+    for restarts in [false, true] {
+        let fixture = &mut start_ledger(1, setups().next().unwrap(), "");
+        fixture.reassign(TOPIC, &[2]);
+        let backup = back_up(fixture, 1);
+        write(fixture, 1);
+        fixture.stop_node(1);
+        fixture.disk(1).restore(&backup);
+        start_without_space(fixture, 1, DiskOperation::Open);
+        if restarts {
+            fixture.stop_node(1);
+        }
+        fixture.disk(1).clear_faults();
+        fixture.start_nodes();
+        write(fixture, 2);
+        let report = fixture.strays_report(1, TOPIC);
+        assert!(report.contains("older copy"), "{restarts}: {report}");
+    }
+}
