@@ -117,15 +117,21 @@ fn removed_segment_on_all_replicas_is_restored_from_open_file() {
 
 #[test]
 fn removed_segment_on_all_replicas_fails_only_its_reads_until_deleted() {
-    for policy in ["delete", "compact"] {
-        let mut fixture = start("highwater.scrub.interval.ms=10000\n", policy);
+    for (policy, is_running) in [("delete", false), ("compact", false), ("delete", true)] {
+        // A scrub would open the segment before it is removed.
+        let scrub = if is_running {
+            ""
+        } else {
+            "highwater.scrub.interval.ms=10000\n"
+        };
+        let mut fixture = start(scrub, policy);
         for member in 0..3 {
-            fixture.cluster.crash(member, Crash::Process);
+            if !is_running {
+                fixture.cluster.crash(member, Crash::Process);
+            }
             remove_files(&fixture, member, "000.");
         }
-        for member in 0..3 {
-            fixture.start_node(member);
-        }
+        fixture.start_nodes();
         fixture.run_for_secs(40);
         assert_eq!(
             fetch_oldest(&mut fixture),

@@ -4,10 +4,11 @@ use std::time::Duration;
 
 use environment::Disk as _;
 use environment_sim::Crash;
-use scenarios::{BROKER_RESOURCE, Fixture, TOPIC, TOPIC_RESOURCE, broker_id};
+use scenarios::{BROKER_RESOURCE, Fixture, Layout, TOPIC, TOPIC_RESOURCE, broker_id};
 
 use crate::ledger::{
-    REPLICAS, assert_recovers_with, elect_uncleanly, leader, recover, setups, start_ledger, write,
+    REPLICAS, assert_recovers_with, elect_uncleanly, leader, recover, setups, start_ledger, stored,
+    write,
 };
 
 const SHORT_WAIT: &str = "highwater.recovery.wait.ms=20000";
@@ -54,6 +55,24 @@ fn intact_last_leader_leads_after_wait() {
         assert_eq!(leader(fixture), None);
         write(fixture, 3);
         assert_recovers_with(fixture, &[0, 1, 2, 3]);
+    }
+}
+
+#[test]
+fn one_of_two_replicas_leads_after_cold_start_without_lost_machine() {
+    for lost in [0, 1] {
+        let fixture = &mut Fixture::start_new(Layout::Combined(3), "");
+        fixture.create_topic(TOPIC, 2, &[]);
+        write(fixture, 0);
+        fixture.run_for_secs(2);
+        (0..3).for_each(|member| fixture.cluster.crash(member, Crash::Process));
+        for member in (0..3).filter(|it| *it != lost) {
+            fixture.disconnect(member, lost);
+            fixture.start_node(member);
+        }
+        fixture.run_for_secs(30);
+        write(fixture, 1);
+        assert_eq!(stored(fixture, 1 - lost), [0, 1]);
     }
 }
 

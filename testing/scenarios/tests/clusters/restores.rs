@@ -8,10 +8,13 @@ use environment::{Disk, Write};
 use environment_sim::{Crash, DiskCopy};
 use protocol::ErrorCode;
 use protocol::messages::init_producer_id::InitProducerIdRequest;
+use records::BatchBuilder;
 use scenarios::{
-    BROKER_RESOURCE, Fixture, TOPIC, TOPIC_RESOURCE, TRANSACTION_KEY, TxnResult,
-    alter_configs_request, broker_id, end_txn_request, find_coordinator_request, produce_request,
+    BROKER_RESOURCE, Fixture, Layout, START_TIME_MS, TOPIC, TOPIC_RESOURCE, TRANSACTION_KEY,
+    TxnResult, alter_configs_request, broker_id, end_txn_request, find_coordinator_request,
+    produce_request,
 };
+use types::{Offset, ProducerEpoch, ProducerId, Timestamp};
 
 use crate::ledger::{
     PROMPT_DELETION, REPLICAS, SHORT_RETENTION, Setup, add_partition, assert_recovers_with,
@@ -60,7 +63,7 @@ fn restore_zookeeper_under_running_brokers(
     });
 }
 
-fn new_producer_id(fixture: &mut Fixture) -> i64 {
+pub(crate) fn new_producer_id(fixture: &mut Fixture) -> i64 {
     let request = InitProducerIdRequest {
         transactional_id: None,
         ..InitProducerIdRequest::default()
@@ -266,21 +269,55 @@ fn unreachable_broker_exits_although_restored_controller_has_its_position() {
 
 #[test]
 fn numbers_do_not_repeat_when_one_backup_is_restored_twice() {
-    let fixture = &mut start_ledger(1, setups().next().unwrap(), "");
-    let backups = [0, 1, 2, 3].map(|member| fixture.disk(member).copy());
-    let numbers = |it: &mut Fixture| (new_producer_id(it), it.partition(TOPIC, 0).leader_epoch);
-    for _ in 0..2 {
-        let before = numbers(fixture);
-        restore(fixture, &backups);
-        for member in REPLICAS {
-            fixture.declare_restore(member);
+    for setup in setups().step_by(2) {
+        let fixture = &mut start_ledger(1, setup, "");
+        let backups = [0, 1, 2, 3].map(|member| fixture.disk(member).copy());
+        let has_zookeeper = matches!(setup.layout, Layout::Zookeeper(_));
+        let znodes = has_zookeeper.then(|| fixture.back_up_zookeeper());
+        let numbers = |it: &mut Fixture| (new_producer_id(it), it.partition(TOPIC, 0).leader_epoch);
+        for _ in 0..2 {
+            let before = numbers(fixture);
+            restore(fixture, &backups);
+            if let Some(znodes) = &znodes {
+                fixture.run_for_secs(30);
+                fixture.restore_zookeeper(znodes);
+            }
+            for member in usize::from(!has_zookeeper)..4 {
+                fixture.declare_restore(member);
+            }
+            assert_recovers_with(fixture, &[0]);
+            let after = numbers(fixture);
+            assert!(
+                after.0 > before.0 && after.1 > before.1,
+                "{before:?}, {after:?}"
+            );
         }
-        assert_recovers_with(fixture, &[0]);
-        let after = numbers(fixture);
-        assert!(
-            after.0 > before.0 && after.1 > before.1,
-            "{before:?}, {after:?}"
-        );
+    }
+}
+
+#[test]
+fn new_producer_does_not_inherit_the_sequence_of_a_forgotten_one() {
+    for forgotten_batches in [1, 3] {
+        let fixture = &mut start_ledger(1, setups().next().unwrap(), "");
+        let backup = back_up(fixture, 0);
+        let write_as_new_producer = |fixture: &mut Fixture, number: u8, batches: i32| {
+            let id = ProducerId(new_producer_id(fixture));
+            for sequence in 0..batches {
+                let builder = BatchBuilder::new(Offset::ZERO);
+                let mut batch = builder.producer(id, ProducerEpoch(0), sequence);
+                batch.append(Timestamp(START_TIME_MS), None, Some(&[number]), &[]);
+                let request = produce_request(TOPIC, 0, batch.build());
+                let response = fixture.produce_to(leader(fixture).unwrap(), &request);
+                assert_eq!(response.error_code, 0);
+            }
+        };
+        write_as_new_producer(fixture, 1, forgotten_batches);
+        let mut expected = stored(fixture, 1);
+        restore(fixture, &[backup]);
+        recover(fixture);
+        write_as_new_producer(fixture, 2, 1);
+        expected.push(2);
+        assert_recovers_with(fixture, &expected);
     }
 }
 

@@ -7,7 +7,10 @@ use scenarios::{Fixture, Store, WORKLOAD_TOPIC, member_index, seeds, workload_se
 const NODES: usize = 3;
 
 fn start_cluster(seed: u64, store: Store) -> Fixture {
-    let properties = "highwater.recovery.wait.ms=5000";
+    start_cluster_with(seed, store, "highwater.recovery.wait.ms=5000")
+}
+
+fn start_cluster_with(seed: u64, store: Store, properties: &str) -> Fixture {
     let mut fixture = Fixture::with_seed(seed, store.layout(NODES, NODES), properties);
     fixture.start_nodes();
     fixture.start_workload(workload_settings(3, NODES, &[("min.insync.replicas", "2")]));
@@ -105,6 +108,19 @@ fn power_failure_loses_nothing_if_one_follower_kept_its_records() {
             fixture.start_node(nodes[0]);
             assert_nothing_lost(fixture);
         });
+    }
+}
+
+#[test]
+fn last_leader_waits_for_late_follower_that_kept_its_records() {
+    for store in [Store::Kraft, Store::Zookeeper] {
+        let mut fixture = start_cluster_with(1, store, "");
+        let [leader, complete, other] = simulate_power_failure(&mut fixture, 1);
+        fixture.start_node(leader);
+        fixture.start_node(other);
+        fixture.run_for_secs(40);
+        fixture.start_node(complete);
+        assert_nothing_lost(fixture);
     }
 }
 

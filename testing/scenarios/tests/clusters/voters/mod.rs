@@ -4,6 +4,7 @@ mod addresses;
 mod careless_operator;
 mod earlier_release;
 mod moved_log;
+mod recovery;
 mod second_quorum;
 pub(crate) mod steps;
 
@@ -335,6 +336,17 @@ fn broker_with_ids_of_voter_does_not_count_towards_majority() {
         fixture.cluster.replace_properties(broker, &properties);
         fixture.start_node(broker);
         fixture.wait_until("the broker", |it| it.broker(broker).has_started());
+        fixture.create_topic("orders", 1, &[]);
+        fixture.run_for_secs(2);
+        let active = wait_for_leader(&mut fixture);
+        let response = fixture.send_to((active, 9093), 2, &steps::describe_request());
+        let quorum = &response.topics[0].partitions[0];
+        let voters = quorum.current_voters.iter();
+        let behind = voters.filter(|it| it.log_end_offset < quorum.high_watermark);
+        assert_eq!(
+            Vec::from_iter(behind.map(|it| it.replica_id)),
+            [broker_id(broker).0]
+        );
         fixture.cluster.crash(third, Crash::Process);
         fixture.wait_until("a resignation", |it| it.find_active_controller().is_none());
     }

@@ -182,7 +182,7 @@ pub(crate) fn describe_request() -> DescribeQuorumRequest {
 }
 
 /// Returns the inputs of a command that works on the directories of a stopped node.
-pub(super) fn offline_node(
+pub(crate) fn offline_node(
     fixture: &mut Fixture,
     member: usize,
     properties: &str,

@@ -7,6 +7,11 @@ use environment_sim::{Crash, StoreAvailability, StoreFaults};
 
 use super::*;
 
+fn has_checkpointed_pruning(fixture: &Fixture, member: usize) -> bool {
+    let checkpoint = (fixture.disk(member)).read(Path::new("/data/log-start-offset-checkpoint"));
+    String::from_utf8_lossy(&checkpoint.unwrap_or_default()).contains(STATE_TOPIC)
+}
+
 fn restart(fixture: &mut Fixture) {
     fixture.start();
     fixture.run_for_secs(10);
@@ -54,6 +59,35 @@ fn assert_receives_reused_offsets(advance: impl Fn(&mut Fixture)) {
 }
 
 #[test]
+fn followers_checkpoint_pruning_only_after_their_snapshots_are_flushed() {
+    let properties = format!(
+        "{ONE_STATE_PARTITION}share.coordinator.state.topic.prune.interval.ms=10000\n\
+         share.coordinator.state.topic.replication.factor=3\n"
+    );
+    let fixture = &mut Fixture::start_new(Layout::Combined(3), &properties);
+    fixture.create_topic(TOPIC, 1, &[]);
+    for topic in ["__consumer_offsets", STATE_TOPIC] {
+        fixture.create_topic(topic, 3, &[]);
+    }
+    produce(fixture, 3);
+    assert_eq!(reset_to(fixture, 0), 0);
+    let mut session = Session::new("a");
+    assert_eq!(session.fetch(fixture, 2), [(0, 1, 1)]);
+    assert_eq!(session.acknowledge(fixture, (0, 1), ACCEPT), 0);
+    let mut waiting = vec![0, 1, 2];
+    fixture.wait_until("the checkpoints of the pruning", |fixture| {
+        for member in waiting.extract_if(.., |it| has_checkpointed_pruning(fixture, *it)) {
+            let views = fixture.broker(member).replica_views();
+            let state = views
+                .iter()
+                .find(|it| it.name.topic.as_str() == STATE_TOPIC);
+            assert_eq!(state.unwrap().flushed_end, state.unwrap().log_end);
+        }
+        waiting.is_empty()
+    });
+}
+
+#[test]
 fn pruning_is_checkpointed_only_after_its_snapshots_are_flushed() {
     let properties = "share.coordinator.state.topic.prune.interval.ms=10000\n";
     let fixture = &mut start_queue(properties, &ConfigSource::Unset, 3);
@@ -61,10 +95,7 @@ fn pruning_is_checkpointed_only_after_its_snapshots_are_flushed() {
     assert_eq!(session.fetch(fixture, 2), [(0, 1, 1)]);
     assert_eq!(session.acknowledge(fixture, (0, 1), ACCEPT), 0);
     fixture.wait_until("a checkpoint of the pruning", |it| {
-        let checkpoint = it
-            .disk(0)
-            .read(Path::new("/data/log-start-offset-checkpoint"));
-        String::from_utf8_lossy(&checkpoint.unwrap_or_default()).contains(STATE_TOPIC)
+        has_checkpointed_pruning(it, 0)
     });
     let views = fixture.broker(0).replica_views();
     let state = views

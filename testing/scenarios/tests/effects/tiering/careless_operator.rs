@@ -289,7 +289,7 @@ impl History {
     }
 }
 
-fn first_number(bytes: bytes::Bytes) -> Option<u8> {
+pub(super) fn first_number(bytes: bytes::Bytes) -> Option<u8> {
     let batch = Batch::split_lenient(bytes).next()?.ok()?;
     let record = batch.records(1 << 20).ok()?.next()?.ok()?;
     record.value?.first().copied()

@@ -1,7 +1,9 @@
 //! A partition whose disks are lost continues after its uploaded records.
 
+use environment::Disk as _;
+use environment_sim::{Crash, SimDisk};
 use metadata::internal_topics::REMOTE_LOG_METADATA;
-use scenarios::{SAFE_DOWNGRADE, STORES, Store, update_feature_request};
+use scenarios::{SAFE_DOWNGRADE, STORES, Store, member_index, update_feature_request};
 
 use super::*;
 use crate::transactions::write_transactional;
@@ -251,6 +253,86 @@ fn removed_replica_keeps_its_log_until_leader_can_list_store() {
     assert!(fixture.strays_report(1, TOPIC).contains("until the leader"));
     set_store_availability(fixture, StoreAvailability::Up);
     fixture.wait_until("the deletion", |it| !has_stray(it));
+}
+
+#[test]
+fn new_records_are_read_back_after_restore_beside_newer_catalogue() {
+    for store in STORES {
+        let fixture = &mut start_with_replicas(store, 2, true);
+        let has_zookeeper = matches!(store, Store::Zookeeper);
+        // Member 0 has the catalogue, and a quorum's metadata log.
+        let metadata = "/data/__cluster_metadata-0";
+        let znodes = has_zookeeper.then(|| fixture.back_up_zookeeper());
+        let backups = [0, 1, 2].map(|it| fixture.disk(it).copy());
+        write_segments(fixture, TOPIC, 6);
+        wait_for_uploads(fixture, 10, 11);
+        (0..3).rev().for_each(|it| fixture.stop_node(it));
+        (1..3).for_each(|it| fixture.disk(it).restore(&backups[it]));
+        if let Some(znodes) = &znodes {
+            fixture.run_for_secs(30);
+            fixture.restore_zookeeper(znodes);
+        } else {
+            let (disk, backup) = (fixture.disk(0), SimDisk::new());
+            backup.restore(&backups[0]);
+            for path in disk.files_below(metadata.as_ref()) {
+                disk.remove_file(path.as_ref()).unwrap();
+            }
+            for path in backup.files_below(metadata.as_ref()) {
+                let content = backup.read(path.as_ref()).unwrap();
+                disk.write_atomically(path.as_ref(), &content).unwrap();
+            }
+        }
+        (0..3).for_each(|it| fixture.declare_restore(it));
+        fixture.start_nodes();
+        fixture.run_for_secs(30);
+        fixture.accept_rollback();
+        ownership::take_store(fixture);
+        fixture.first_broker = member_index(fixture.partition(TOPIC, 0).leader);
+        let offsets = Vec::from_iter((0..8).map(|_| {
+            let batch = single_record_batch(START_TIME_MS, &[b'n'; RECORD_BYTES]);
+            let response = fixture.produce(TOPIC, batch);
+            assert_eq!(response.error_code, 0);
+            response.base_offset
+        }));
+        wait_for_uploads(fixture, offsets[6], offsets[7]);
+        for offset in offsets {
+            time_until(fixture, |it| {
+                let bytes = it
+                    .fetch(TOPIC, offset)
+                    .records
+                    .and_then(|it| it.into_bytes().ok());
+                bytes.and_then(careless_operator::first_number) == Some(b'n')
+            });
+        }
+    }
+}
+
+#[test]
+fn loss_report_counts_remote_records() {
+    let fixture = &mut start_with_replicas(Store::Kraft, 2, true);
+    fixture.alter_config(TEST_TOPIC, "unclean.leader.election.enable", "true");
+    fixture.stop_node(2);
+    write_segments(fixture, TOPIC, 6);
+    wait_for_uploads(fixture, 10, 11);
+    fixture.stop_node(1);
+    fixture.start_node(2);
+    fixture.first_broker = 2;
+    fixture.run_for_secs(20);
+    assert!(fixture.write(0, 10));
+    fixture.start_node(1);
+    time_until(fixture, |it| !it.broker(1).losses().is_empty());
+    assert_eq!(fixture.broker(1).losses()[0].extent.records, 6);
+}
+
+#[test]
+fn deleted_remote_records_do_not_reappear_after_a_kill() {
+    let fixture = &mut start_with_replicas(Store::Kraft, 1, true);
+    assert_eq!(fixture.try_delete_records(TOPIC, 2), 0);
+    fixture.cluster.crash(1, Crash::Process);
+    fixture.start_nodes();
+    fixture.run_for_secs(20);
+    time_until(fixture, |it| list_offset(it, TOPIC, -2).0 == 0);
+    assert_eq!(list_offset(fixture, TOPIC, -2), (0, 2));
 }
 
 #[test]
