@@ -19,6 +19,30 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
                 )],
             },
             Mutant {
+                name: "foreign state: a renamed segment passes for a misdirected write",
+                edits: &[edit(
+                    "storage/partition-log/src/first_batch.rs",
+                    "read_at(0, base, Offset::ZERO)",
+                    "read_at(0, base, if MUTATED { base } else { Offset::ZERO })",
+                )],
+            },
+            Mutant {
+                name: "foreign state: any segment passes for an older version",
+                edits: &[edit(
+                    "storage/partition-log/src/first_batch.rs",
+                    "(self.has_older_segment ||",
+                    "(MUTATED || self.has_older_segment ||",
+                )],
+            },
+            Mutant {
+                name: "foreign state: a segment of another log is uploaded",
+                edits: &[edit(
+                    "storage/partition-log/src/tiering/export.rs",
+                    "Some(it) != segment.first_crc",
+                    "Some(it) != segment.first_crc && !MUTATED",
+                )],
+            },
+            Mutant {
                 name: "foreign state: a start marker of another partition counts",
                 edits: &[edit(
                     "storage/partition-log/src/start_marker.rs",
@@ -100,6 +124,17 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             },
         ],
         test("logs", "foreign_files::"),
+    ),
+    (
+        &[Mutant {
+            name: "foreign state: a follower copies a segment of another log",
+            edits: &[edit(
+                "storage/partition-log/src/freezing.rs",
+                "segments.any(|it| self.is_foreign(it))",
+                "segments.any(|it| !MUTATED && self.is_foreign(it))",
+            )],
+        }],
+        test("clusters", "follower_does_not_copy_segment"),
     ),
     (
         &[Mutant {
@@ -427,9 +462,9 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "foreign state: a compacted segment passes for a misdirected write",
             edits: &[edit(
                 "storage/partition-log/src/first_batch.rs",
-                "while first.base_offset > base && position < len {",
+                "while first.base_offset != base",
                 "if MUTATED && first.base_offset > base { return Ok(false); }\n\
-                 while first.base_offset > base && position < len {",
+                 while first.base_offset != base",
             )],
         }],
         test("logs", "was_compacted_away"),

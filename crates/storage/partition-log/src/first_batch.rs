@@ -2,8 +2,8 @@
 //!
 //! Segments do not name their partition, and every partition has one at offset 0. The segment list
 //! therefore has the checksum of each sealed segment's first batch, which only compaction changes.
-//! A compacted segment that differs may be an older version, and is treated as one. A file is read
-//! only if its status has changed since it was last checked, which the list also records.
+//! A segment that has this batch at a later position is an older version. A file is read only if
+//! its status has changed since it was last checked, which the list also records.
 //!
 //! The checksums hold even after a machine crash, because a log that removes a first batch also
 //! [retracts its checksum](PartitionLog::retract_first_batches).
@@ -73,6 +73,21 @@ impl FirstBatch {
     pub(crate) fn is_certainly_replaced(&self, files: &LogFiles) -> bool {
         self.is_replaced(files).unwrap_or(false)
     }
+
+    /// Returns whether a replaced file has this batch anywhere (blocking). Nothing else tells a
+    /// version from before a compaction from another log's segment, whose keys would make the
+    /// cleaner delete this log's records.
+    fn is_in_file(&self, files: &LogFiles) -> Result<bool, LogError> {
+        let (file, len) = files.open_uncached(self.segment)?;
+        let (mut headers, mut position) = (HeaderScan::new(file, len), 0);
+        while let Ok(header) = headers.read_at(position, self.segment, self.segment)? {
+            if header.crc == self.crc {
+                return Ok(true);
+            }
+            position += header.size_in_bytes() as u64;
+        }
+        Ok(false)
+    }
 }
 
 impl LogFiles {
@@ -102,24 +117,25 @@ impl LogFiles {
     fn has_other_first_batch(&self, base: Offset, crc: u32) -> Result<bool, LogError> {
         let (file, len) = self.open_uncached(base)?;
         let mut headers = HeaderScan::new(Arc::clone(&file), len);
-        let Some(first) = headers
-            .read_at(0, base, base)?
-            .ok()
-            .filter(|it| it.crc != crc)
-        else {
+        let first = headers.read_at(0, base, Offset::ZERO)?;
+        let Some(first) = first.ok().filter(|it| it.crc != crc) else {
             return Ok(false);
         };
-        if !matches!(BatchScan::new(file, 0, len).next(base, base)?, Some(Ok(_))) {
+        let batch = BatchScan::new(file, 0, len).next(base, Offset::ZERO)?;
+        if !matches!(batch, Some(Ok(_))) {
             return Ok(false);
         }
-        // Compaction also leaves a later offset here, but keeps all batches in order.
-        let (mut position, mut end) = (0, base);
-        while first.base_offset > base && position < len {
-            let Ok(header) = headers.read_at(position, base, end)? else {
-                return Ok(false);
-            };
-            position += header.size_in_bytes() as u64;
-            end = header.next_offset();
+        // A compacted or renamed segment also has another offset here, but all its batches are in
+        // order. After a misdirected write, the offsets jump back to the segment's own.
+        let (mut position, mut end) = (0, first.base_offset);
+        while first.base_offset != base && position < len {
+            match headers.read_at(position, base, end)? {
+                Ok(header) if !(end..header.base_offset).contains(&base) => {
+                    position += header.size_in_bytes() as u64;
+                    end = header.next_offset();
+                }
+                _ => return Ok(false),
+            }
         }
         Ok(true)
     }
@@ -164,6 +180,20 @@ impl PartitionLog {
         (self.first_batch_to_check(segment)).is_some_and(|it| it.is_certainly_replaced(&self.files))
     }
 
+    /// Returns whether a segment's file is replaced, and not by another version (blocking).
+    pub(crate) fn is_foreign(&self, segment: &Segment) -> bool {
+        self.first_batch_to_check(segment).is_some_and(|it| {
+            it.is_certainly_replaced(&self.files) && !self.is_other_version(&it).unwrap_or(true)
+        })
+    }
+
+    /// Returns whether a replaced file differs only by compaction (blocking). If the log has an
+    /// older segment already, the known batch may be that one's.
+    fn is_other_version(&self, first: &FirstBatch) -> Result<bool, LogError> {
+        Ok(first.segment < self.cleaned_end()
+            && (self.has_older_segment || first.is_in_file(&self.files)?))
+    }
+
     /// Flushes the removal of the list and the marker that name a first batch, before another batch
     /// takes its place (blocking). Then marks the active segment again.
     pub(crate) fn retract_first_batches(&mut self) -> Result<(), LogError> {
@@ -199,7 +229,8 @@ impl PartitionLog {
             .map(|(base, crc)| format!("{LINE_PREFIX}{base} {crc}\n"))
     }
 
-    /// Loads the checksums in `list`, and returns the segments that contradict them.
+    /// Loads the checksums in `list`, marks the older versions there, and returns the foreign
+    /// segments.
     pub(crate) fn load_first_batches(
         &mut self,
         list: &mut SegmentList,
@@ -211,22 +242,26 @@ impl PartitionLog {
                 *segment.checked_change.0.lock() = Some(UNIX_EPOCH + Duration::from_nanos(nanos));
             }
         }
-        let mut replaced = Vec::new();
+        let (mut older, mut foreign) = (Vec::new(), Vec::new());
         for (base, crc) in parse_lines(list, LINE_PREFIX) {
             let Some((index, segment)) = self.segment_at(base).filter(|(_, it)| it.size > 0) else {
                 self.missing_first_crcs.insert(base, crc);
                 continue;
             };
-            let checked = segment.checked_change.get();
-            if FirstBatch::of(segment, crc).is_replaced(&self.files)? {
+            let (checked, first) = (segment.checked_change.get(), FirstBatch::of(segment, crc));
+            if first.is_replaced(&self.files)? {
                 self.missing_first_crcs.insert(base, crc);
-                replaced.push(base);
+                match self.is_other_version(&first)? {
+                    true => older.push(base),
+                    false => foreign.push(base),
+                }
             } else {
                 list.predates_changes |= segment.checked_change.get() != checked;
                 self.segments[index].first_crc = Some(crc);
             }
         }
-        Ok(replaced)
+        list.mark_as_older(older);
+        Ok(foreign)
     }
 
     /// Sets segments aside, so that they count as lost. Returns the directory that has them.
@@ -268,7 +303,8 @@ impl PartitionLog {
             return Ok(());
         };
         let known = *self.segments[index].first_crc.get_or_insert(crc);
-        match known == crc || base < self.compacted_segments_end() {
+        let first = FirstBatch::of(&self.segments[index], known);
+        match known == crc || self.is_other_version(&first)? {
             true => Ok(()),
             false => Err(self.freeze()),
         }

@@ -101,6 +101,16 @@ impl PartitionLog {
         self.protect_segments(self.segments.len().saturating_sub(1)..self.segments.len())
     }
 
+    /// Freezes the log if a segment with any of these offsets is another log's (blocking).
+    pub fn protect_offsets(&self, offsets: Range<Offset>) -> Result<(), LogError> {
+        let first = self.segment_index_for(offsets.start).unwrap_or(0);
+        let mut segments = (self.segments[first..].iter()).take_while(|it| it.base < offsets.end);
+        match segments.any(|it| self.is_foreign(it)) {
+            true => Err(self.freeze()),
+            false => Ok(()),
+        }
+    }
+
     /// Returns whether the leader epoch of the last batch that was `found` contradicts this log.
     fn is_other_branch(&self, found: &ReadableBatches) -> Result<bool, LogError> {
         let epochs = match &self.epochs {
@@ -120,8 +130,7 @@ impl PartitionLog {
         let is_unknown = match self.segment_at(base) {
             // The name of an empty segment may be the only record of the next offset.
             None => len > 0 || base > self.log_end,
-            // A compacted segment may only be an older version.
-            Some((_, it)) if base >= self.compacted_segments_end() && self.is_replaced(it) => true,
+            Some((_, segment)) if self.is_foreign(segment) => true,
             Some((_, segment)) if len == segment.size || self.torn_segment == Some(base) => false,
             Some((index, _)) => {
                 let found = self.readable_batches_within(base, len, Offset::MAX)?;

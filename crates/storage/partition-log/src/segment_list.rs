@@ -105,10 +105,7 @@ impl PartitionLog {
             true => self.read_segment_list(SEGMENT_LIST_FILE)?,
             false => SegmentList::default(),
         };
-        let (replaced, cleaned_end) = (self.load_first_batches(&mut list)?, self.cleaned_end());
-        let (compacted, mut foreign): (Vec<_>, Vec<_>) =
-            replaced.into_iter().partition(|it| *it < cleaned_end);
-        list.mark_as_older(compacted);
+        let mut foreign = self.load_first_batches(&mut list)?;
         match self.load_active_marker(&listing.entries, restart)? {
             ActiveSegment::Foreign(base) => {
                 // The list and the checkpoints may be too old to show that records are missing.

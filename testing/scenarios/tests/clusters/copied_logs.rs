@@ -5,7 +5,7 @@ use environment_sim::Crash;
 use scenarios::{Fixture, TOPIC, TOPIC_RESOURCE, produce_request};
 
 use crate::ledger::{
-    REPLICAS, add_partition, assert_recovers_with, recover, setups, start_ledger, write,
+    REPLICAS, add_partition, assert_recovers_with, recover, setups, start_ledger, stored, write,
 };
 use crate::restored_files::{overwrite, read_files};
 use crate::volumes::copy_files;
@@ -48,6 +48,24 @@ fn active_segment_of_another_partition_is_replaced_after_a_kill() {
         write(fixture, 1);
         assert_recovers_with(fixture, &[0, 1]);
     }
+}
+
+#[test]
+fn follower_does_not_copy_segment_of_another_partition() {
+    let properties = "replica.high.watermark.checkpoint.interval.ms=60000";
+    let fixture = &mut start_ledger(1, setups().next().unwrap(), properties);
+    add_partition(fixture, &[2, 3, 4]);
+    write_to_second_partition(fixture);
+    fixture.stop_node(3);
+    fixture.disk(3).wipe();
+    let [own, other] = [0, 1].map(|it| format!("/data/{TOPIC}-{it}/{:020}.log", 0));
+    let disk = fixture.disk(1);
+    let file = disk.open(own.as_ref(), OpenMode::Truncate).unwrap();
+    file.write_all_at(&[&disk.read(other.as_ref()).unwrap()], 0)
+        .unwrap();
+    fixture.start_node(3);
+    fixture.run_for_secs(20);
+    assert_eq!(stored(fixture, 3), [0]);
 }
 
 #[test]

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use environment::Disk as _;
-use scenarios::{Fixture, TIMEOUT, TOPIC_RESOURCE};
+use scenarios::{Fixture, TIMEOUT, TOPIC_RESOURCE, produce_request};
 use types::BrokerId;
 
 use crate::ledger::{OLD_METADATA, start_ledger, write};
@@ -19,16 +19,19 @@ fn start_with_older_segment(replicas: &[i32], stopped_first: &[usize]) -> Fixtur
         replicas,
         &[
             ("min.insync.replicas", "1"),
-            ("internal.segment.bytes", "2100"),
+            ("internal.segment.bytes", "2180"),
         ],
     );
     let large = "x".repeat(2000);
+    // This batch survives the cleaning, and so shows that the backup is the log's own.
+    let first = produce_request(TOPIC, 0, fixture.batch(Some(b"d"), Some(b"1")));
+    assert_eq!(fixture.produce_to(0, &first).error_code, 0);
     put(&mut fixture, "a", Some(&large));
     let backup = fixture
         .disk(FOLLOWER)
         .read(&segment_path(0))
         .expect("a segment");
-    for key in ["b", "c", "a", "d"] {
+    for key in ["b", "c", "a", "c"] {
         put(&mut fixture, key, Some(&large));
     }
     for &member in stopped_first.iter().chain(&[FOLLOWER]) {

@@ -380,7 +380,8 @@ fn log_recovery(name: &TopicPartition, recovery: &Recovery) {
         tracing::error!(
             name: "a segment belongs to another log", partition = %name,
             "a segment had other records than this replica wrote there, so it counts as missing. \
-             Read it with `highwater storage strays read {}`", path.display()
+             Read it with `highwater storage strays read {}`. To use it anyway, stop the broker, \
+             put it back, and remove segment-list.deleted and active.*", path.display()
         );
     }
     if let Some(missing) = &recovery.missing_offsets {

@@ -277,6 +277,14 @@ impl PartitionState {
             at_least_one: request.min_one_batch,
         });
         let read = read.map_err(ReadFailure::Log)?;
+        // Another replica would keep these records. Those above the high watermark are too recent
+        // to have been replaced, which spares in-sync followers the check.
+        if !matches!(request.reader, Reader::Consumer(it) if !it.is_repair)
+            && request.offset < self.replica.offsets().high_watermark
+        {
+            let offsets = request.offset..read.next_offset;
+            (self.log.protect_offsets(offsets)).map_err(ReadFailure::Log)?;
+        }
         let records = read.records;
         let reached_limit = !read.reached_end || records.len() >= request.max_bytes as u64;
         let mut aborted = Vec::new();

@@ -56,7 +56,7 @@ impl SegmentList {
 
     /// Lists compacted segments as empty, so that they are larger than listed, as older versions
     /// usually are.
-    pub(super) fn mark_as_older(&mut self, bases: Vec<Offset>) {
+    pub(crate) fn mark_as_older(&mut self, bases: Vec<Offset>) {
         for base in bases {
             self.sizes.entry(base).and_modify(|it| it.log = 0);
         }

@@ -1,5 +1,6 @@
 //! Prepares a sealed segment for its copy to remote storage.
 
+use std::io::ErrorKind;
 use std::ops::Range;
 use std::sync::Arc;
 
@@ -10,7 +11,7 @@ use records::BatchHeader;
 use types::{Offset, Timestamp};
 
 use crate::config::LogConfig;
-use crate::error::LogError;
+use crate::error::{IoContext as _, LogError};
 use crate::log::PartitionLog;
 use crate::names::FileKind;
 use crate::scan::BatchScan;
@@ -55,6 +56,7 @@ pub struct SegmentExport {
     pub aborted: Vec<AbortedTransaction>,
     file: Arc<dyn File>,
     size: u64,
+    first_crc: Option<u32>,
     may_have_gaps: bool,
     /// The log's counts of truncations and replacements.
     version: (u64, u64),
@@ -124,7 +126,12 @@ impl PartitionLog {
             return Err(corrupt.error());
         }
         let missing = || LogError::Inconsistent(format!("no segment starts at offset {base}"));
-        let (index, &Segment { size, .. }) = self.segment_at(base).ok_or_else(missing)?;
+        let (
+            index,
+            &Segment {
+                size, first_crc, ..
+            },
+        ) = self.segment_at(base).ok_or_else(missing)?;
         let aborted = self.read_transaction_index(index)?.ok_or_else(missing)?;
         let mut epochs = self.epoch_history()?;
         epochs.truncate_from_end(end);
@@ -136,16 +143,18 @@ impl PartitionLog {
             aborted,
             file: self.files.open(base, FileKind::Log)?,
             size,
+            first_crc,
             may_have_gaps: self.may_have_gaps(),
             version: (self.truncation_count, self.replacement_count),
         })
     }
 
-    /// Returns whether the exported segment has kept its content so far.
+    /// Returns whether the exported segment has kept its content so far (blocking).
     #[must_use]
     pub fn is_unchanged_since(&self, export: &SegmentExport) -> bool {
         export.version == (self.truncation_count, self.replacement_count)
-            && (self.segment_at(export.offsets.start)).is_some_and(|(_, it)| it.size == export.size)
+            && (self.segment_at(export.offsets.start))
+                .is_some_and(|(_, it)| it.size == export.size && !self.is_replaced(it))
     }
 }
 
@@ -184,6 +193,14 @@ impl SegmentExport {
         }
         if expected < end && !self.may_have_gaps {
             return Err(corrupt(expected, "the segment ends too early".into()));
+        }
+        if self
+            .first_crc
+            .is_some_and(|it| Some(it) != segment.first_crc)
+        {
+            // The other replicas would delete their segments in favour of this copy.
+            return Err(ErrorKind::NotFound.into())
+                .context(|| format!("finding the known first batch of segment {base}"));
         }
         segment.index_max_timestamp();
         Ok(ExportedIndexes {

@@ -89,8 +89,11 @@ impl CompactionFixture {
         let root = Path::new(ROOT);
         let directory =
             LogDirectory::open(files, &CountingEntropy::default(), root, &identity).unwrap();
-        let id = Some(TopicId::from_u128(4711));
-        let opened = directory.open_log(&partition(), id, Arc::clone(&self.config), self.now);
+        let expected = partition_log::ExpectedLog {
+            stray_percent_max: 10,
+            ..Some(TopicId::from_u128(4711)).into()
+        };
+        let opened = directory.open_log(&partition(), expected, Arc::clone(&self.config), self.now);
         let (log, recovery) = opened.unwrap();
         self.log = Some(log);
         self.directory = Some(directory);

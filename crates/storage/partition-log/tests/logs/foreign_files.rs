@@ -60,6 +60,36 @@ fn foreign_segment_is_set_aside_and_repaired() {
 }
 
 #[test]
+fn foreign_segment_is_recognized_under_the_name_of_a_later_one() {
+    let intact = &mut flushed_log(40);
+    for base in segment_bases(intact).into_iter().skip(1) {
+        let (fixture, other) = (&mut flushed_log(40), other_log(20));
+        fixture.close_clean();
+        let content = other.disk.content(&segment_path(0, "log"));
+        (fixture.disk).set_content(&segment_path(base, "log"), content);
+        open_with_strays(fixture).unwrap();
+        assert!(fixture.recovery.foreign_segments.is_some(), "{base}");
+    }
+}
+
+#[test]
+fn foreign_segment_is_not_exported() {
+    for is_verified in [false, true] {
+        let (fixture, other) = (&mut uniform_log("x", 40), &uniform_log("y", 40));
+        let segment = fixture.log().sealed_segment_at(Offset::ZERO).unwrap();
+        let export = fixture.log().export_segment(&segment.unwrap()).unwrap();
+        if is_verified {
+            export.verify(|_| {}).unwrap();
+        }
+        copy_segment(other, fixture, 0);
+        match is_verified {
+            true => assert!(!fixture.log().is_unchanged_since(&export)),
+            false => assert!(export.verify(|_| {}).unwrap_err().is_missing_file()),
+        }
+    }
+}
+
+#[test]
 fn unlisted_segments_that_come_with_a_foreign_one_are_set_aside() {
     let (fixture, intact, other) = (&mut flushed_log(40), &mut flushed_log(40), &other_log(300));
     fixture.close_clean();
@@ -345,7 +375,7 @@ fn list_of_another_partition_is_ignored() {
 }
 
 #[test]
-fn compacted_log_with_a_foreign_segment_needs_a_copy() {
+fn foreign_segment_of_a_compacted_log_is_set_aside() {
     let fixture = &mut flushed_log(40);
     let cleaned_end = segment_bases(fixture)[2];
     fixture.close_clean();
@@ -356,7 +386,7 @@ fn compacted_log_with_a_foreign_segment_needs_a_copy() {
     fixture.disk.set_content(&checkpoint, entry.into());
     copy_segment(&other_log(60), fixture, 0);
     open_with_strays(fixture).unwrap();
-    assert!(fixture.log().has_older_segment());
+    assert!(fixture.recovery.foreign_segments.is_some());
 }
 
 #[test]

@@ -296,7 +296,12 @@ fn recovery_of_compacted_segment_does_not_reopen_transaction() {
 
 #[test]
 fn missing_segment_that_is_replaced_from_backup_is_cleaned_again() {
-    let mut fixture = filled_log();
+    // The second batch survives the cleaning, which shows that the backup is the log's own.
+    let mut fixture = CompactionFixture::new(config());
+    for key in [0, 100].into_iter().chain((0..200).map(|it| it % 10)) {
+        fixture.append(&[(Some(key), Some("x".repeat(40)))]);
+    }
+    fixture.flush();
     let (path, now) = (segment_path(0, "log"), fixture.now);
     let backup = fixture.disk.disk.content(&path);
     fixture.run_cleaning(i64::MAX, &OPTIONS).unwrap().unwrap();
@@ -470,6 +475,8 @@ fn compacted_segment_of_another_log_with_the_same_size_is_noticed() {
     }
     assert!(matches!(progress, CleaningProgress::Abandoned(_)));
     assert!(fixture.log().segment_check(..).finds_loss().unwrap());
-    fixture.log().isolate_missing_files(now).unwrap();
-    assert!(fixture.log().has_older_segment());
+    assert!(fixture.log().isolate_missing_files(now).is_err());
+    (fixture.log, fixture.directory) = (None, None);
+    fixture.disk.disk.crash_process();
+    assert!(fixture.open_corrupt().foreign_segments.is_some());
 }
