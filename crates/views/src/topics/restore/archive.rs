@@ -2,6 +2,7 @@
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
+use std::iter;
 use std::sync::Arc;
 
 use remote_format::{Change, PartitionDeleteState, Record, SegmentMetadata, SegmentState};
@@ -66,32 +67,18 @@ impl ArchivedTopic {
     /// Describes the readable segments of a partition.
     pub(super) fn describe(&self, index: i32) -> RestoredPartition {
         let log = self.partitions.get(&index);
-        let mut segments: Vec<_> = log.into_iter().flat_map(readable).collect();
-        segments.sort_by_key(|it| (it.start_offset, Reverse(last_epoch(it))));
-        let (mut end_offset, mut missing, mut epoch) = (None, Vec::new(), None);
-        segments.retain(|segment| {
-            // An unclean election has discarded the later offsets of earlier epochs.
-            if last_epoch(segment) < epoch {
-                return false;
-            }
-            if let Some(end) = end_offset.filter(|end| *end < segment.start_offset.0) {
-                missing.push(OffsetRange {
-                    start_offset: end,
-                    end_offset: segment.start_offset.0,
-                });
-            }
-            let previous_end = end_offset.filter(|_| last_epoch(segment) == epoch);
-            end_offset = previous_end.max(Some(segment.end_offset.next().0));
-            epoch = last_epoch(segment);
-            true
+        let segments = newest_lineage(log.into_iter().flat_map(readable).collect());
+        let gaps = segments.windows(2).map(|pair| OffsetRange {
+            start_offset: pair[0].end_offset.next().0,
+            end_offset: pair[1].start_offset.0,
         });
         let log_start = log.map_or(Offset::ZERO, RemoteLog::reported_start);
         let timestamps = segments.iter().map(|segment| segment.max_timestamp.0);
         RestoredPartition {
             partition: index,
             start_offset: segments.first().map(|it| it.start_offset.max(log_start).0),
-            end_offset,
-            missing,
+            end_offset: segments.last().map(|it| it.end_offset.next().0),
+            missing: gaps.filter(|it| it.start_offset < it.end_offset).collect(),
             segments: segments.len(),
             bytes: segments.iter().map(|segment| segment.size).sum(),
             timestamp_max: timestamps.max().filter(|time| *time >= 0),
@@ -100,8 +87,30 @@ impl ArchivedTopic {
     }
 }
 
-fn last_epoch(segment: &SegmentMetadata) -> Option<LeaderEpoch> {
-    segment.epochs.last().map(|(epoch, _)| *epoch)
+/// Returns the newest segment and those that precede it in its log, oldest first. Unclean elections
+/// have discarded the others.
+fn newest_lineage(mut segments: Vec<&Arc<SegmentMetadata>>) -> Vec<&Arc<SegmentMetadata>> {
+    segments.sort_by_key(|it| it.end_offset);
+    let newest = (segments.iter().copied()).max_by_key(|it| epoch_before(it, Offset::MAX));
+    let mut lineage = Vec::from_iter(iter::successors(newest, |next| {
+        let start = next.start_offset;
+        let epoch = epoch_before(next, start.next());
+        let precedes =
+            |it: &SegmentMetadata| it.start_offset < start && epoch_before(it, start) <= epoch;
+        while segments.pop_if(|it| !precedes(it)).is_some() {}
+        let end = segments.last()?.end_offset.next().min(start);
+        let nearest = (segments.iter().rev()).take_while(|it| it.end_offset.next() >= end);
+        let candidates = nearest.copied().filter(|it| precedes(it));
+        candidates.max_by_key(|it| (epoch_before(it, start), Reverse(it.start_offset)))
+    }));
+    lineage.reverse();
+    lineage
+}
+
+/// Returns the leader epoch of a segment's last record before `end`.
+fn epoch_before(segment: &SegmentMetadata, end: Offset) -> Option<LeaderEpoch> {
+    let entry = segment.epochs.iter().rfind(|(_, start)| *start < end);
+    entry.map(|(epoch, _)| *epoch)
 }
 
 /// Returns the segments that a restore can read, in the order of their start offsets.

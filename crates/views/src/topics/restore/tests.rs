@@ -97,7 +97,7 @@ fn only_finished_segments_are_restorable_and_gaps_are_reported() {
     let topic = &archive.0[&id(7)];
     let partition = topic.describe(0);
     assert_eq!(partition.ranges(), [(10, 30), (40, 50)]);
-    assert_eq!((partition.segments, partition.bytes), (3, 300));
+    assert_eq!((partition.segments, partition.bytes), (2, 200));
     assert_eq!(partition.timestamp_max, Some(49));
     assert_eq!(topic.last_epoch, Some(LeaderEpoch(5)));
 }
@@ -113,6 +113,18 @@ fn records_that_an_election_has_discarded_are_not_restorable() {
         let archive = archive(changes.map(|change| (7, 0, change)));
         assert_eq!(archive.0[&id(7)].describe(0).ranges(), [(0, 10)]);
     }
+}
+
+#[test]
+fn discarded_segment_of_a_later_epoch_leaves_no_gap() {
+    let changes = [
+        segment_in_epoch(1, 0, 0..=19, CopyFinished),
+        segment_in_epoch(2, 0, 20..=39, CopyFinished),
+        segment_in_epoch(3, 1, 10..=19, CopyFinished),
+        segment_in_epoch(4, 2, 40..=59, CopyFinished),
+    ];
+    let archive = archive(changes.map(|change| (7, 0, change)));
+    assert_eq!(archive.0[&id(7)].describe(0).ranges(), [(0, 60)]);
 }
 
 #[test]
