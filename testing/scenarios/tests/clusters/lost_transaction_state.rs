@@ -202,13 +202,17 @@ fn commit_reaches_forgotten_partition_that_outlasts_the_lookup_offline() {
 
 #[test]
 fn transaction_that_only_an_offline_partition_knows_cannot_continue() {
-    let (ref mut fixture, producer) = start(true);
-    let copy = fixture.disk(COORDINATOR).copy();
+    const STATE: &str = "__transaction_state";
+    let properties = "unclean.leader.election.enable=true\nhighwater.recovery.wait.ms=1000\n";
+    let (ref mut fixture, producer) = start_with(true, properties);
+    fixture.reassign(STATE, &[2, 3]);
+    fixture.wait_until("a follower", |it| it.partition(STATE, 0).in_sync.len() == 2);
+    fixture.stop_node(TOPICS[0].1);
     producer.send(fixture, TOPICS[1]);
     fixture.stop_node(TOPICS[1].1);
-    fixture.cluster.crash(COORDINATOR, Crash::Machine);
-    fixture.disk(COORDINATOR).restore(&copy);
-    fixture.start_node(COORDINATOR);
+    fixture.stop_node(COORDINATOR);
+    fixture.start_node(TOPICS[0].1);
+    fixture.wait_until("an election", |it| it.partition(STATE, 0).leader.0 == 3);
     fixture.run_for_secs(45);
     let error = producer.produce(fixture, TOPICS[0]);
     assert_eq!(error, ErrorCode::InvalidProducerEpoch.code());
