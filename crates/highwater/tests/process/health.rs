@@ -191,6 +191,10 @@ fn declared_restore_is_reported_until_it_is_accepted() {
     fs::remove_dir_all(nested).unwrap();
     assert!(declare(&[]), "a controller needs no declaration");
     fs::write(&file, broker).unwrap();
+    let older_marker = data.path().join("orders-0/active.0.1.deleted");
+    fs::write(&older_marker, "").unwrap();
+    assert!(!declare(&[]), "the backup was copied over newer files");
+    fs::remove_file(older_marker).unwrap();
     assert!(declare(&[]));
 
     let node = single_node(data.path());

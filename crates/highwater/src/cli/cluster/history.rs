@@ -38,6 +38,7 @@ pub(crate) fn declare_restore(
         return continue_with_zookeeper(&config, output);
     }
     reject_nested_backups(&config)?;
+    reject_merged_backups(&config)?;
     if !config.roles.broker {
         let text = "a controller needs no declaration: run the command on every broker";
         return output.print_result(text, &json!({"directories": []}));
@@ -94,6 +95,29 @@ fn reject_nested_backups(config: &BrokerConfig) -> Result<(), Failure> {
                 format!(
                     "If it is the backup to restore, replace the contents of {} with its contents. \
                      Otherwise move it elsewhere.",
+                    directory.display()
+                ),
+            ));
+        }
+    }
+    Ok(())
+}
+
+/// Fails if a backup was copied over the files of a log directory. Such a log can lack the records
+/// between the two copies, and would win elections by its newer end.
+fn reject_merged_backups(config: &BrokerConfig) -> Result<(), Failure> {
+    for directory in &config.log_dirs {
+        if let Some(log) = LogDirectory::find_merged_log(&OsDisk, directory) {
+            return Err(Failure::new(
+                FAILED,
+                format!(
+                    "{} has more than one active.* file, so a backup was probably copied over \
+                     other files",
+                    log.display()
+                ),
+                format!(
+                    "Move the contents of {} elsewhere, and copy the backup again. If the backup \
+                     itself has these files, remove the partition's active.* files.",
                     directory.display()
                 ),
             ));

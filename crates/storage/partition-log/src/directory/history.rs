@@ -1,17 +1,21 @@
 //! The `.highwater-history` file, which identifies the latest metadata that was applied to the logs
 //! of a directory. The caller encodes this *stamp*.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use environment::Disk;
 use fail_stop::Mutex;
 
 use super::controller_epoch::CONTROLLER_EPOCH_FILE;
 use super::strays::cancel_deletions;
-use super::{DirectoryHandle, LOCK_FILE, LogDirectory, lock_error, read_if_present};
+use super::{
+    DirectoryHandle, LOCK_FILE, LogDirectory, lock_error, parse_listed_directory, read_if_present,
+};
+use crate::active_marker::ActiveMarker;
 use crate::environment::DirectoryState;
 use crate::error::{IoContext, LogError};
 use crate::files::allow_missing;
+use crate::names::DirectoryKind;
 use crate::text_files::{find_property, write_properties};
 
 pub(super) const HISTORY_FILE: &str = ".highwater-history";
@@ -62,6 +66,19 @@ impl LogDirectory {
     #[must_use]
     pub fn initial_history_stamp(&self) -> Option<&str> {
         self.environment.stamp.initial.as_deref()
+    }
+
+    /// Returns a log in the directory at `path` that has the files of two copies, because one was
+    /// copied over the other.
+    #[must_use]
+    pub fn find_merged_log(disk: &dyn Disk, path: &Path) -> Option<PathBuf> {
+        let entries = disk.list(path).ok()?;
+        let listed = entries.iter().filter_map(parse_listed_directory);
+        let logs = listed.filter(|it| it.kind == DirectoryKind::Log);
+        logs.map(|it| path.join(it.name)).find(|log| {
+            let files = disk.list(log).unwrap_or_default();
+            files.iter().filter_map(ActiveMarker::parse).count() > 1
+        })
     }
 
     /// Replaces the stamp in a directory that was restored, keeps its removed logs, and lets its
