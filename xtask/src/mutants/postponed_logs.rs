@@ -10,8 +10,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "postponed: a log stays closed after a full volume",
             edits: &[edit(
                 "broker/replicas/src/partitions/postponed.rs",
-                "!full.contains(&log.directory)",
-                "!full.contains(&log.directory) && !MUTATED",
+                "filter(|_| may_open)",
+                "filter(|_| may_open && !MUTATED)",
             )],
         }],
         test("clusters", "opens_once_space_is_freed"),
@@ -49,22 +49,67 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
                 )],
             },
             Mutant {
-                name: "postponed: a postponed log is judged by the current history",
+                name: "postponed: a log that opens late is not outdated",
                 edits: &[edit(
-                    "broker/replicas/src/partitions/opening.rs",
-                    "earlier.as_ref()",
-                    "earlier.as_ref().filter(|_| !MUTATED)",
+                    "broker/replicas/src/partitions/origin.rs",
+                    "self.substitutes.is_outdated(key)",
+                    "!MUTATED && self.substitutes.is_outdated(key)",
                 )],
             },
             Mutant {
                 name: "postponed: a restart hides the age of a postponed log",
                 edits: &[edit(
+                    "broker/replicas/src/partitions/substitutes/file.rs",
+                    "self.outdated.insert(key)",
+                    "!MUTATED && self.outdated.insert(key)",
+                )],
+            },
+            Mutant {
+                name: "postponed: an unrecovered log makes the shutdown unclean",
+                edits: &[edit(
+                    "broker/replicas/src/partitions/closing.rs",
+                    "self.mark_postponed_logs();",
+                    "if !MUTATED { self.mark_postponed_logs(); }",
+                )],
+            },
+            Mutant {
+                name: "postponed: a restored broker stores no run",
+                edits: &[edit(
+                    "broker/replicas/src/partitions/substitutes/file.rs",
+                    "let _writer =",
+                    "if MUTATED && !locked(&self.substitutes.state).outdated.is_empty() {\n\
+                     return false; }\n\
+                     let _writer =",
+                )],
+            },
+            Mutant {
+                name: "postponed: a log that needs an operator outlives its topic",
+                edits: &[edit(
                     "broker/replicas/src/partitions/postponed.rs",
-                    "newer_epoch().is_some()",
-                    "newer_epoch().is_some() && !MUTATED",
+                    "if !exists",
+                    "if !exists || MUTATED && log.retry == Retry::AfterRestart",
+                )],
+            },
+            Mutant {
+                name: "postponed: a log stays closed below the reserve",
+                edits: &[edit(
+                    "broker/replicas/src/partitions/postponed.rs",
+                    "*it > before",
+                    "*it > before && !MUTATED",
                 )],
             },
         ],
         test("clusters", "postponed_logs::"),
+    ),
+    (
+        &[Mutant {
+            name: "postponed: a failed recovery keeps its files open",
+            edits: &[edit(
+                "storage/partition-log/src/close.rs",
+                "fn drop(&mut self) {",
+                "fn drop(&mut self) { if MUTATED { return; }",
+            )],
+        }],
+        test("logs", "keeps_no_file_open"),
     ),
 ];

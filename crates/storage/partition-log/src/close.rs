@@ -215,3 +215,11 @@ impl PartitionLog {
         self.segments.shrink_to_fit();
     }
 }
+
+impl Drop for PartitionLog {
+    /// Closes the files of a log that was not closed, as after a failed recovery. They would keep
+    /// their space when a later instance deletes them.
+    fn drop(&mut self) {
+        self.release_files();
+    }
+}

@@ -1,8 +1,8 @@
-//! Logs whose recovery fails for lack of disk space.
+//! Logs whose recovery fails, mostly for lack of disk space.
 
 use environment::Disk as _;
 use environment_sim::{Crash, DiskFault, DiskOperation};
-use scenarios::{Fixture, TOPIC, TOPIC_RESOURCE};
+use scenarios::{Fixture, TOPIC, TOPIC_RESOURCE, produce_request};
 
 use crate::ledger::{
     REPLICAS, assert_recovers_with, leader, set_aside, setups, start_ledger, try_write, write,
@@ -19,7 +19,17 @@ fn start_without_space(fixture: &mut Fixture, member: usize, operation: DiskOper
     });
     fixture.start_node(member);
     fixture.run_for_secs(30);
-    assert!(fixture.broker(member).replica_views().is_empty());
+    assert!(!is_open(fixture, member));
+}
+
+fn is_open(fixture: &Fixture, member: usize) -> bool {
+    let views = fixture.broker(member).replica_views();
+    views.iter().any(|it| it.name.topic.as_str() == TOPIC)
+}
+
+fn has_files_of_topic(fixture: &Fixture, member: usize) -> bool {
+    let entries = fixture.disk(member).list("/data".as_ref()).unwrap();
+    entries.iter().any(|it| it.name.starts_with(TOPIC))
 }
 
 #[test]
@@ -48,10 +58,60 @@ fn log_that_cannot_be_recovered_on_a_full_volume_is_deleted_with_its_topic() {
             start_without_space(fixture, 2, DiskOperation::Write);
         }
         fixture.run_for_secs(70);
-        let entries = fixture.disk(2).list("/data".as_ref()).unwrap();
-        let left = entries.iter().find(|it| it.name.starts_with(TOPIC));
-        assert!(left.is_none(), "{is_running} {left:?}");
+        assert!(!has_files_of_topic(fixture, 2), "{is_running}");
     }
+}
+
+#[test]
+fn log_opens_once_some_space_is_freed_although_appends_are_still_rejected() {
+    let fixture = &mut start_ledger(1, setups().next().unwrap(), "");
+    fixture.create_assigned_topic("other", &[&[3]], &[]);
+    fixture.cluster.crash(2, Crash::Process);
+    start_without_space(fixture, 2, DiskOperation::Open);
+    let disk = fixture.disk(2);
+    let usage = disk.usage("/data".as_ref()).unwrap();
+    let used = usage.total - usage.available;
+    disk.set_capacity(used);
+    fixture.run_for_secs(15);
+    let request = produce_request("other", 0, fixture.batch(None, Some(&[0; 100_000])));
+    assert_ne!(fixture.produce_to(2, &request).error_code, 0);
+    disk.clear_faults();
+    disk.set_capacity(used + 50_000);
+    fixture.wait_until("an open log", |it| is_open(it, 2));
+}
+
+#[test]
+fn log_that_needs_an_operator_is_deleted_with_its_topic() {
+    let properties = "highwater.stray.max.percent=0\n";
+    let fixture = &mut start_ledger(1, setups().next().unwrap(), properties);
+    fixture.stop_node(2);
+    let path = format!("/data/{TOPIC}-0/{:020}.log", 0);
+    let foreign = fixture.batch(None, Some(b"foreign"));
+    (fixture.disk(2).write_atomically(path.as_ref(), &foreign)).unwrap();
+    fixture.start_node(2);
+    fixture.run_for_secs(10);
+    assert!(!is_open(fixture, 2));
+    fixture.delete_topic(TOPIC);
+    fixture.run_for_secs(70);
+    assert!(!has_files_of_topic(fixture, 2));
+}
+
+#[test]
+fn restored_log_that_cannot_be_opened_does_not_keep_the_others_outdated() {
+    let fixture = &mut start_ledger(1, setups().next().unwrap(), "");
+    fixture.create_assigned_topic("other", &[&[2, 3]], &[]);
+    let request = produce_request("other", 0, fixture.batch(None, Some(b"1")));
+    assert_eq!(fixture.produce_to(1, &request).error_code, 0);
+    let backup = back_up(fixture, 1);
+    fixture.stop_node(1);
+    fixture.disk(1).restore(&backup);
+    start_without_space(fixture, 1, DiskOperation::Open);
+    fixture.stop_node(2);
+    fixture.wait_until("a leader", |it| it.partition("other", 0).leader.0 == 2);
+    fixture.stop_node(1);
+    start_without_space(fixture, 1, DiskOperation::Open);
+    assert_eq!(fixture.partition("other", 0).leader.0, 2);
+    assert_eq!(fixture.strays_report(1, "other"), "");
 }
 
 #[test]
@@ -133,4 +193,18 @@ fn older_copy_is_reported_although_it_opens_late() {
         let report = fixture.strays_report(1, TOPIC);
         assert!(report.contains("older copy"), "{restarts}: {report}");
     }
+}
+
+#[test]
+fn log_that_was_never_recovered_leaves_a_shutdown_clean_for_the_others() {
+    let fixture = &mut start_ledger(1, setups().next().unwrap(), "");
+    fixture.create_assigned_topic("other", &[&[2, 3]], &[("min.insync.replicas", "2")]);
+    fixture.cluster.crash(1, Crash::Machine);
+    start_without_space(fixture, 1, DiskOperation::Open);
+    fixture.stop_node(2);
+    fixture.stop_node(1);
+    start_without_space(fixture, 1, DiskOperation::Open);
+    assert_eq!(fixture.partition("other", 0).leader.0, 2);
+    fixture.disk(1).clear_faults();
+    assert_recovers_with(fixture, &[0]);
 }

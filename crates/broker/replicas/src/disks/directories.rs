@@ -152,9 +152,6 @@ impl Replicas {
         cause: HostingError,
         effects: &mut Effects,
     ) {
-        if self.postpone_log(topic, name, &cause) {
-            return;
-        }
         match cause {
             HostingError::Offline => {
                 if self.offline_directories.add(topic, name.partition) {
@@ -166,11 +163,11 @@ impl Replicas {
                 self.offline_directories.add(topic, name.partition);
                 effects.failed_directories.push((index, error.to_string()));
             }
-            HostingError::Log(_, error) => {
-                tracing::error!(partition = %name, %error,
-                    "cannot open the log of a partition: its replica is unavailable");
+            HostingError::Log(index, error) => {
+                return self.postpone_log(topic, name, index, &error);
             }
         }
+        self.postponed_logs.remove((topic, name.partition));
     }
 
     /// Returns the log directories that are neither closed nor failed, with their indexes. Never

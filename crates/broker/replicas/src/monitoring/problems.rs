@@ -104,7 +104,9 @@ impl fmt::Display for ReplicaProblem {
             Self::LeaderUnreachable(leader) => {
                 write!(f, "it cannot reach its leader, broker {leader}")
             }
-            Self::NotOpen => f.write_str("its log is not open, so it rejects all requests"),
+            Self::NotOpen => f.write_str(
+                "its log is not open, so it rejects all requests. The broker has logged the cause",
+            ),
             Self::OlderSegment => f.write_str(
                 "it has an older compacted segment, so deleted keys may be back until it has \
                  copied the leader. That needs min.insync.replicas others in the ISR",

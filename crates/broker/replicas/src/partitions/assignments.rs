@@ -11,6 +11,7 @@ use types::{LeaderEpoch, PartitionIndex, Timestamp, TopicId, TopicPartition};
 use super::HostedPartition;
 use super::opening::NewReplica;
 use super::origin::is_rolled_back;
+use crate::disks::directories::HostingError;
 use crate::runtime::context::Context;
 use crate::runtime::deadlines::{Task, TimerEvent};
 use crate::runtime::shared::ImageView;
@@ -151,8 +152,8 @@ impl Replicas {
                 settings: settings.clone(),
             };
             let Some(removal) = removal else { continue };
-            if let Err(error) = self.host_replica(cx.now, &replica) {
-                self.postpone_log(topic.id, &replica.name, &error);
+            if let Err(HostingError::Log(directory, error)) = self.host_replica(cx.now, &replica) {
+                self.postpone_log(topic.id, &replica.name, directory, &error);
             }
             self.stop_hosting(cx, topic.id, index, removal);
         }
@@ -287,6 +288,7 @@ impl Replicas {
         self.branch_reports.remove((topic, index));
         self.elr_ages.remove((topic, index));
         self.substitutes.set_pending((topic, index), None);
+        self.substitutes.set_outdated((topic, index), false);
         self.directory_assignments.remove_replica((topic, index));
         self.remove_postponed_log(cx, (topic, index), removal);
         let Some(hosted) = self.partitions.remove(topic, index) else {

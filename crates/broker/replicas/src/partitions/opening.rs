@@ -142,7 +142,7 @@ impl Replicas {
     /// Opens a replica's log and adds the partition to the table.
     pub(super) fn host_replica(&self, now: Now, new: &NewReplica<'_>) -> Result<(), HostingError> {
         let location = self.locate(now, new)?;
-        let opened = self.open_log(&self.origins(&self.directories.lock()), now, new, location);
+        let opened = open_log(&self.origins(&self.directories.lock()), now, new, location);
         self.add_to_table(now, new, location, opened)
     }
 
@@ -167,7 +167,7 @@ impl Replicas {
         let guard = self.directories.lock();
         let origins = self.origins(&guard);
         let opened = self.map_logs_in_parallel(&located, |&(new, location)| {
-            let opened = self.open_log(&origins, now, new, location);
+            let opened = open_log(&origins, now, new, location);
             self.directories.note_progress();
             opened
         });
@@ -177,20 +177,6 @@ impl Replicas {
                 fail(new, error);
             }
         }
-    }
-
-    fn open_log(
-        &self,
-        origins: &Origins<'_>,
-        now: Now,
-        new: &NewReplica<'_>,
-        location: Location,
-    ) -> Result<OpenedLog, LogError> {
-        let history = self
-            .postponed_logs
-            .history_of((new.topic_id, new.name.partition));
-        let earlier = history.map(|it| self.origins_with(origins.directories, &it));
-        recover_log(earlier.as_ref().unwrap_or(origins), now, new, location)
     }
 
     fn locate(&self, now: Now, new: &NewReplica<'_>) -> Result<Location, HostingError> {
@@ -247,6 +233,20 @@ impl Replicas {
         self.partitions.insert(hosted);
         Ok(())
     }
+}
+
+/// Opens a log. If that fails, remembers whether it is outdated, which only this start can tell.
+fn open_log(
+    origins: &Origins<'_>,
+    now: Now,
+    new: &NewReplica<'_>,
+    location: Location,
+) -> Result<OpenedLog, LogError> {
+    recover_log(origins, now, new, location).inspect_err(|_| {
+        if let Some(Some(directory)) = origins.directories.get(location.directory) {
+            origins.record_unopened(directory, new);
+        }
+    })
 }
 
 /// Opens and recovers a log, and loads its producer state.

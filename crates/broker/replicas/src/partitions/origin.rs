@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use metadata::{
-    DirectoryAge, DirectoryHistory, HistoryStamp, INCOMPLETE_DIRECTORY, Image, LOST_DIRECTORY,
-    PartitionRegistration, StampCheck,
+    DirectoryAge, HistoryStamp, INCOMPLETE_DIRECTORY, Image, LOST_DIRECTORY, PartitionRegistration,
+    StampCheck,
 };
 use partition_log::{EndPosition, LogDirectory, LogError, PartitionLog, Recovery, RunId};
 use types::{
@@ -190,7 +190,6 @@ impl Origins<'_> {
         (log, recovery): (&mut PartitionLog, &Recovery),
     ) -> Result<Option<Cause>, LogError> {
         let (partition, key) = (new.registration, (new.topic_id, new.name.partition));
-        let assigned = partition.directory(self.local);
         // A start may have ended after it had marked the log, and before it had listed it.
         let is_unlisted = recovery.had_lost_files
             && !log.was_removed()
@@ -220,11 +219,7 @@ impl Origins<'_> {
                 true => Some(Cause::MissingEnd),
                 false => (!log.exists() && !recovery.had_other_topic).then_some(Cause::NotRestored),
             }
-        } else if is_exchanged
-            || self.is_outdated(holder, key, assigned)
-            || partition.replicas == [self.local] && self.was_replaced(holder)
-        {
-            // Unlike other partitions, one with a sole replica has not waited for its directory.
+        } else if is_exchanged || self.is_older_log(holder, new) {
             Some(Cause::OlderCopy)
         } else {
             let missing = recovery.missing_offsets.as_ref();
@@ -250,7 +245,23 @@ impl Origins<'_> {
             self.replace_substitute(holder, key, end, found);
             self.substitutes.note_opened();
         }
+        self.substitutes.set_outdated(key, false);
         Ok(cause)
+    }
+
+    /// Records whether a log that cannot be opened in `holder` is outdated.
+    pub(super) fn record_unopened(&self, holder: &LogDirectory, new: &NewReplica<'_>) {
+        let is_outdated = !is_declared_restored(holder) && self.is_older_log(holder, new);
+        (self.substitutes).set_outdated((new.topic_id, new.name.partition), is_outdated);
+    }
+
+    /// Returns whether the broker may have used another copy of the log in `holder` since.
+    fn is_older_log(&self, holder: &LogDirectory, new: &NewReplica<'_>) -> bool {
+        let (partition, key) = (new.registration, (new.topic_id, new.name.partition));
+        self.substitutes.is_outdated(key)
+            || self.is_outdated(holder, key, partition.directory(self.local))
+            // Unlike other partitions, one with a sole replica has not waited for its directory.
+            || partition.replicas == [self.local] && self.was_replaced(holder)
     }
 
     /// Combines what this start has `found` with the entries of earlier runs that still apply.
@@ -293,16 +304,8 @@ impl Origins<'_> {
 
 impl Replicas {
     pub(crate) fn origins<'a>(&'a self, directories: &'a [Option<LogDirectory>]) -> Origins<'a> {
-        let history = self.shared.image.load().directory_history(self.shared.id);
-        self.origins_with(directories, &history)
-    }
-
-    pub(super) fn origins_with<'a>(
-        &'a self,
-        directories: &'a [Option<LogDirectory>],
-        history: &DirectoryHistory,
-    ) -> Origins<'a> {
         let (local, image) = (self.shared.id, self.shared.image.load());
+        let history = image.directory_history(local);
         let missing = if !history.missing_directories.is_empty() {
             MissingDirectories::Recorded
         } else if image.has_recorded_run(local) {

@@ -1,15 +1,16 @@
-//! Opens logs again whose recovery has failed for lack of disk space or file descriptors.
+//! Tracks the logs whose recovery has failed, and opens them again if it has only lacked disk space
+//! or file descriptors.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::mem::discriminant;
 use std::sync::Arc;
 use std::time::Duration;
 
-use metadata::{Delta, DirectoryHistory, Image, PartitionChange, TopicChange};
+use metadata::{Delta, Image, PartitionChange, TopicChange};
 use partition_log::{LogError, StrayReason};
 use types::{TopicId, TopicPartition};
 
 use super::assignments::Removal;
-use crate::disks::directories::HostingError;
 use crate::runtime::context::Context;
 use crate::runtime::deadlines::{Task, TimerEvent};
 use crate::runtime::sync::Mutex;
@@ -17,7 +18,7 @@ use crate::{PartitionKey, Replicas, locked};
 
 const RETRY_INTERVAL: Duration = Duration::from_secs(10);
 
-/// The replicas that await another attempt. A leaf lock.
+/// The replicas whose logs could not be opened in an online directory. A leaf lock.
 #[derive(Debug, Default)]
 pub(crate) struct PostponedLogs(Mutex<State>);
 
@@ -32,18 +33,21 @@ struct PostponedLog {
     name: TopicPartition,
     /// Index of the log directory.
     directory: usize,
-    /// As of the first attempt. The controller resets it once the broker is in all its ISRs.
-    history: DirectoryHistory,
+    retry: Retry,
+}
+
+/// When another attempt can succeed.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+enum Retry {
+    /// Unless the volume is full, and has no more free bytes than these.
+    WithSpace(u64),
+    Always,
+    AfterRestart,
 }
 
 impl PostponedLogs {
-    pub(super) fn remove(&self, key: PartitionKey) {
+    pub(crate) fn remove(&self, key: PartitionKey) {
         locked(&self.0).logs.remove(&key);
-    }
-
-    /// Returns the history by which a log must be judged, if it is postponed.
-    pub(super) fn history_of(&self, key: PartitionKey) -> Option<DirectoryHistory> {
-        locked(&self.0).logs.get(&key).map(|it| it.history.clone())
     }
 
     pub(crate) fn names(&self) -> BTreeSet<TopicPartition> {
@@ -57,63 +61,66 @@ impl PostponedLogs {
 }
 
 impl Replicas {
-    /// Postpones a log if its `failure` is temporary, and returns whether it is.
+    /// Notes that a log cannot be opened, although its directory works.
     pub(crate) fn postpone_log(
         &self,
         topic: TopicId,
         name: &TopicPartition,
-        failure: &HostingError,
-    ) -> bool {
-        let key = (topic, name.partition);
-        let &HostingError::Log(
-            directory,
-            ref error @ (LogError::DiskFull { .. } | LogError::TooManyOpenFiles { .. }),
-        ) = failure
-        else {
-            self.postponed_logs.remove(key);
-            return false;
+        directory: usize,
+        error: &LogError,
+    ) {
+        let (retry, remedy) = match error {
+            LogError::DiskFull { .. } => (
+                Retry::WithSpace(self.free_bytes(directory)),
+                "has enough disk space",
+            ),
+            LogError::TooManyOpenFiles { .. } => (Retry::Always, "has enough file descriptors"),
+            _ => (Retry::AfterRestart, "is restarted"),
         };
-        let history = self.postponed_logs.history_of(key).unwrap_or_else(|| {
-            tracing::error!(partition = %name, %error,
-                "cannot open the log of a partition: its replica is unavailable until the broker \
-                 has enough disk space and file descriptors");
-            self.shared.image.load().directory_history(self.shared.id)
-        });
         let log = PostponedLog {
             name: name.clone(),
             directory,
-            history,
+            retry,
         };
-        locked(&self.postponed_logs.0).logs.insert(key, log);
-        true
+        let key = (topic, name.partition);
+        let previous = locked(&self.postponed_logs.0).logs.insert(key, log);
+        if previous.is_none_or(|it| discriminant(&it.retry) != discriminant(&retry)) {
+            tracing::error!(partition = %name, %error,
+                "cannot open the log of a partition: its replica is unavailable until the broker \
+                 {remedy}");
+        }
     }
 
-    /// Returns whether a postponed log may be an older copy. A restart would no longer notice that
-    /// once its directory has stored this run.
-    pub fn has_unexamined_logs(&self) -> bool {
-        let state = locked(&self.postponed_logs.0);
-        (state.logs.values()).any(|it| it.history.age.newer_epoch().is_some())
+    fn free_bytes(&self, directory: usize) -> u64 {
+        let usage = self.online_directory(directory).map(|it| it.usage());
+        usage.and_then(Result::ok).map_or(0, |it| it.available)
     }
 
     pub(super) fn schedule_postponed_logs(&self, cx: &mut Context<'_>) {
         let mut state = locked(&self.postponed_logs.0);
-        if !state.logs.is_empty() && !std::mem::replace(&mut state.is_scheduled, true) {
+        let needs_retry = (state.logs.values()).any(|it| it.retry != Retry::AfterRestart);
+        if needs_retry && !std::mem::replace(&mut state.is_scheduled, true) {
             drop(state);
             let event = TimerEvent::Task(Task::PostponedLogs);
             (self.shared.deadlines).schedule(cx.now.instant + RETRY_INTERVAL, event, cx.out);
         }
     }
 
-    /// Returns a delta that repeats the metadata of the postponed logs whose volumes are not full.
+    /// Returns a delta that repeats the metadata of the postponed logs that may open by now.
     /// The caller must apply it, which opens them and schedules the next attempt.
     pub fn postponed_partitions(&self, image: &Image) -> Delta {
         let online = self.online_directories().into_iter();
-        let full = Vec::from_iter(online.filter(|it| it.1.is_full()).map(|it| it.0));
+        let full = online.filter(|it| it.1.is_full());
+        let full = BTreeMap::from_iter(full.map(|(index, _)| (index, self.free_bytes(index))));
         let (mut state, mut delta) = (locked(&self.postponed_logs.0), Delta::default());
         state.is_scheduled = false;
         for (&(topic_id, index), log) in &state.logs {
-            let partition = image.partition(topic_id, index);
-            if let Some(partition) = partition.filter(|_| !full.contains(&log.directory)) {
+            let may_open = match log.retry {
+                Retry::WithSpace(before) => full.get(&log.directory).is_none_or(|it| *it > before),
+                Retry::Always => true,
+                Retry::AfterRestart => false,
+            };
+            if let Some(partition) = image.partition(topic_id, index).filter(|_| may_open) {
                 let change = delta.topics.entry(topic_id).or_insert_with(|| TopicChange {
                     name: log.name.topic.clone(),
                     created: false,
@@ -129,8 +136,22 @@ impl Replicas {
         delta
     }
 
-    /// Deletes a log or sets it aside, if it is postponed. Opening it first would need the space
-    /// that its removal is meant to free.
+    /// Marks the postponed logs as needing recovery, so that the shutdown is clean for the others
+    /// (blocking).
+    pub(super) fn mark_postponed_logs(&self) {
+        for (index, directory) in self.directories.lock().iter().enumerate() {
+            let state = locked(&self.postponed_logs.0);
+            let logs = state.logs.values().filter(|it| it.directory == index);
+            let names = Vec::from_iter(logs.map(|it| it.name.clone()));
+            drop(state);
+            if let Some(directory) = directory {
+                self.postpone_recovery(directory, &Vec::from_iter(&names));
+            }
+        }
+    }
+
+    /// Deletes a log or sets it aside, if it is postponed. Opening it first may need the space that
+    /// its removal is meant to free.
     pub(super) fn remove_postponed_log(
         &self,
         cx: &mut Context<'_>,

@@ -120,6 +120,8 @@ struct State {
     moves: BTreeSet<PartitionKey>,
     /// The leaderless partitions whose log is back after a run without its directory.
     returned: BTreeSet<PartitionKey>,
+    /// The logs that were found to be older copies, but could not be opened.
+    outdated: BTreeSet<PartitionKey>,
     /// The leader epochs in which this run first requested rewinds.
     rewinds: BTreeMap<PartitionKey, LeaderEpoch>,
     /// Whether the active controller records rewinds. Kafka and earlier releases do not.
@@ -136,7 +138,8 @@ struct State {
 
 impl State {
     fn len(&self) -> usize {
-        self.pending.len() + self.losses.len() + self.moves.len() + self.returned.len()
+        let keys = self.moves.len() + self.returned.len() + self.outdated.len();
+        self.pending.len() + self.losses.len() + keys
     }
 
     fn add_loss(&mut self, key: PartitionKey, loss: Substitute) {
@@ -171,6 +174,18 @@ impl Substitutes {
         state.has_changed |= match has_returned {
             true => state.returned.insert(key),
             false => state.returned.remove(&key),
+        };
+    }
+
+    pub(super) fn is_outdated(&self, key: PartitionKey) -> bool {
+        locked(&self.state).outdated.contains(&key)
+    }
+
+    pub(super) fn set_outdated(&self, key: PartitionKey, is_outdated: bool) {
+        let mut state = locked(&self.state);
+        state.has_changed |= match is_outdated {
+            true => state.outdated.insert(key),
+            false => state.outdated.remove(&key),
         };
     }
 
@@ -296,6 +311,7 @@ impl Substitutes {
             };
             state.pending.retain(|key, _| is_hosted(key));
             state.returned.retain(is_hosted);
+            state.outdated.retain(is_hosted);
         }
         let cluster = ConfigResource::all_brokers();
         let is_accepted = delta

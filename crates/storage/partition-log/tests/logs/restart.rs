@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use partition_log::Restart;
+use partition_log::{FileCache, Restart};
 use types::{BrokerEpoch, ControllerEpoch, Offset};
 
 use crate::support::*;
@@ -226,4 +226,19 @@ fn highest_controller_epoch_survives_machine_crash() {
     let older = ControllerEpoch(7);
     fixture.directory().set_controller_epoch(older).unwrap();
     assert_eq!(fixture.directory().controller_epoch(), ControllerEpoch(12));
+}
+
+#[test]
+fn log_that_is_dropped_keeps_no_file_open() {
+    let mut fixture = Fixture::new(small_config());
+    fill(&mut fixture, 3);
+    fixture.crash_process();
+    let files = Arc::new(FileCache::new(Arc::new(fixture.disk.clone()), 100));
+    fixture
+        .try_open_log(Fixture::open_directory_with(Arc::clone(&files)))
+        .unwrap();
+    fixture.values();
+    assert_ne!(files.open_count(), 0);
+    fixture.log = None;
+    assert_eq!(files.open_count(), 0);
 }

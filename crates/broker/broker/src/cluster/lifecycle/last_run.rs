@@ -36,8 +36,7 @@ pub(super) struct LastRunWrite {
 impl Lifecycle {
     fn current_run(&self, state: &State) -> Option<LastRun> {
         let broker_epoch = self.shared.controllers.broker_epoch()?;
-        let has_examined_logs = state.has_searched_logs && !self.replicas.has_unexamined_logs();
-        has_examined_logs.then_some(LastRun {
+        state.has_searched_logs.then_some(LastRun {
             id: RunId {
                 rollback: self.shared.image.load().last_rollback(),
                 broker_epoch,

@@ -69,7 +69,11 @@ impl State {
             .losses
             .iter()
             .flat_map(|(key, all)| all.iter().map(|it| line("loss", key, it)));
-        let sets = [("moved", &self.moves), ("returned", &self.returned)];
+        let sets = [
+            ("moved", &self.moves),
+            ("returned", &self.returned),
+            ("outdated", &self.outdated),
+        ];
         let keys = sets.into_iter().flat_map(|(kind, keys)| {
             keys.iter()
                 .map(move |(topic, index)| format!("{kind} {topic} {index}\n"))
@@ -90,6 +94,7 @@ impl State {
             "loss" => self.add_loss(key, Substitute::parse(fields)?),
             "moved" => _ = self.moves.insert(key),
             "returned" => _ = self.returned.insert(key),
+            "outdated" => _ = self.outdated.insert(key),
             _ => return None,
         }
         Some(())

@@ -124,10 +124,13 @@ impl Fixture {
     }
 
     pub fn open_directory(&self) -> partition_log::LogDirectory {
-        let files = Arc::new(partition_log::FileCache::new(
-            Arc::new(self.disk.clone()),
-            self.open_files_max,
-        ));
+        let files = partition_log::FileCache::new(Arc::new(self.disk.clone()), self.open_files_max);
+        Self::open_directory_with(Arc::new(files))
+    }
+
+    pub fn open_directory_with(
+        files: Arc<partition_log::FileCache>,
+    ) -> partition_log::LogDirectory {
         let identity = partition_log::ClusterIdentity {
             cluster_id: Some("cluster".into()),
             node_id: types::BrokerId(1),
