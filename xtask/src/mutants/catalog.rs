@@ -188,6 +188,7 @@ pub(super) fn all_bugs() -> impl Iterator<Item = Bug> {
         .chain(super::removed_logs::TABLES)
         .chain(super::unexpected_files::TABLES)
         .chain(super::foreign_state::TABLES)
+        .chain(super::fingerprints::TABLES)
         .chain(super::postponed_logs::TABLES)
         .chain(super::startup_state::TABLES)
         .chain(super::substitutes::TABLES)

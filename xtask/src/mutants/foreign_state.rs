@@ -13,15 +13,15 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             Mutant {
                 name: "foreign state: a segment of another partition stays",
                 edits: &[edit(
-                    "storage/partition-log/src/first_batch.rs",
-                    "it.crc != crc",
-                    "it.crc != crc && !MUTATED",
+                    "storage/partition-log/src/fingerprint.rs",
+                    "it.crc != self.first_crc",
+                    "it.crc != self.first_crc && !MUTATED",
                 )],
             },
             Mutant {
                 name: "foreign state: a renamed segment passes for a misdirected write",
                 edits: &[edit(
-                    "storage/partition-log/src/first_batch.rs",
+                    "storage/partition-log/src/fingerprint.rs",
                     "read_at(0, base, Offset::ZERO)",
                     "read_at(0, base, if MUTATED { base } else { Offset::ZERO })",
                 )],
@@ -30,8 +30,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
                 name: "foreign state: any segment passes for an older version",
                 edits: &[edit(
                     "storage/partition-log/src/first_batch.rs",
-                    "(self.has_older_segment ||",
-                    "(MUTATED || self.has_older_segment ||",
+                    "&& (self.has_older_segment",
+                    "&& (MUTATED || self.has_older_segment",
                 )],
             },
             Mutant {
@@ -78,8 +78,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
                 name: "foreign state: a repair forgets the first batch",
                 edits: &[edit(
                     "storage/partition-log/src/repair.rs",
-                    "|_| written.start == 0",
-                    "|_| written.start == 0 && !MUTATED",
+                    "= batches.first() {\n            self.prepare_rewrite",
+                    "= batches.first() && !MUTATED {\n            self.prepare_rewrite",
                 )],
             },
             Mutant {
@@ -461,7 +461,7 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         &[Mutant {
             name: "foreign state: a compacted segment passes for a misdirected write",
             edits: &[edit(
-                "storage/partition-log/src/first_batch.rs",
+                "storage/partition-log/src/fingerprint.rs",
                 "while first.base_offset != base",
                 "if MUTATED && first.base_offset > base { return Ok(false); }\n\
                  while first.base_offset != base",
@@ -476,17 +476,6 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
                 "storage/partition-log/src/compaction/swap.rs",
                 "self.first_batch_to_check(segment)",
                 "self.first_batch_to_check(segment).filter(|_| !MUTATED)",
-            )],
-        }],
-        test("logs", "with_the_same_size_is_noticed"),
-    ),
-    (
-        &[Mutant {
-            name: "foreign state: a compacted segment of the same size is served",
-            edits: &[edit(
-                "storage/partition-log/src/last_batch.rs",
-                "&& self.is_replaced(segment)",
-                "&& self.is_replaced(segment) && !MUTATED",
             )],
         }],
         test("logs", "with_the_same_size_is_noticed"),

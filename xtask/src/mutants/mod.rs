@@ -11,6 +11,7 @@ mod catalog;
 mod consistency;
 mod disks;
 mod edits;
+mod fingerprints;
 mod foreign_state;
 mod groups;
 mod log_copies;

@@ -12,6 +12,7 @@ use types::Offset;
 
 use crate::directory::Restart;
 use crate::error::{LogError, allow_shortage};
+use crate::fingerprint::Fingerprint;
 use crate::first_batch::{CheckedChange, FirstBatch};
 use crate::log::PartitionLog;
 use crate::names::DELETED_SUFFIX;
@@ -164,7 +165,7 @@ impl PartitionLog {
     ) -> Result<bool, LogError> {
         match self.segment_at(base) {
             Some((_, it)) if it.size > 0 && base >= self.compacted_segments_end() => {
-                FirstBatch::of(it, crc).is_replaced(&self.files)
+                FirstBatch::of(it, Fingerprint::of_first_batch(crc)).is_replaced(&self.files)
             }
             _ => Ok(false),
         }

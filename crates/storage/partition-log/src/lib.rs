@@ -38,6 +38,7 @@ mod extent;
 mod file_cache;
 mod file_checks;
 mod files;
+mod fingerprint;
 mod first_batch;
 mod flush;
 mod former_branch;

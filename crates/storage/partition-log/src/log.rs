@@ -22,6 +22,7 @@ use crate::directory::strays::{Stray, StrayReason, mark_stray};
 use crate::environment::LogState;
 use crate::error::{IoContext, LogError};
 use crate::files::{LogFiles, truncate_file};
+use crate::fingerprint::Fingerprint;
 use crate::incomplete::LostFiles;
 use crate::moving::MoveSlot;
 use crate::names::{DirectoryKind, FileKind, file_name};
@@ -217,8 +218,8 @@ pub struct PartitionLog {
     /// Whether the log was opened at a checkpointed offset that its own files did not confirm.
     pub(crate) has_unconfirmed_start: bool,
     pub(crate) segment_list_version: ListVersion,
-    /// The listed checksums of the first batches of lost segments, whose files may be put back.
-    pub(crate) missing_first_crcs: BTreeMap<Offset, u32>,
+    /// The listed fingerprints of lost segments, whose files may be put back.
+    pub(crate) missing_fingerprints: BTreeMap<Offset, Fingerprint>,
 }
 
 /// State for appending to the active segment.
@@ -503,7 +504,7 @@ impl PartitionLog {
             marked_cleaned_end: None,
             has_remote_marker: false,
             marked_start: Offset::ZERO,
-            missing_first_crcs: BTreeMap::new(),
+            missing_fingerprints: BTreeMap::new(),
             has_unconfirmed_start: false,
             segment_list_version: ListVersion::default(),
         }

@@ -178,9 +178,9 @@ impl PartitionLog {
         let base = self.segment_base(index);
         let offsets = from.max(self.log_start)..self.segment_end(index);
         let offsets = Some(offsets).filter(|it| !it.is_empty());
-        let first_crc = self.segments[index].first_crc;
-        self.missing_first_crcs
-            .extend(first_crc.map(|it| (base, it)));
+        let fingerprint = self.segments[index].fingerprint();
+        self.missing_fingerprints
+            .extend(fingerprint.map(|it| (base, it)));
         self.segments[index] = Segment::new(base, self.segments[index].last_append_time);
         self.segments[index].size = position;
         for kind in FileKind::ALL {

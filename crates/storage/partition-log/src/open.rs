@@ -468,8 +468,9 @@ impl PartitionLog {
         rebuilt.save_indexes(&self.files)?;
         if let Some(segment) = self.segments.get_mut(index) {
             rebuilt.last_append_time = segment.last_append_time;
-            // The scan has not verified the checksum that it has read.
+            // The scan has not verified the checksums that it has read.
             rebuilt.first_crc = segment.first_crc;
+            rebuilt.first_data = segment.first_data;
             rebuilt.checked_change = segment.checked_change.clone();
             *segment = rebuilt;
         }

@@ -102,8 +102,8 @@ impl PartitionLog {
                 self.path().display()
             )));
         }
-        if let Some(first) = batches.first().filter(|_| written.start == 0) {
-            self.replace_first_batch(corrupt.segment, first.header().crc)?;
+        if let Some(first) = batches.first() {
+            self.prepare_rewrite(corrupt.segment, written.start, first.header().crc)?;
         }
         self.move_slot.note_rewrite(corrupt.segment, written.start);
         let file = self.files.open(corrupt.segment, FileKind::Log)?;

@@ -8,6 +8,7 @@ use types::{Offset, Timestamp, TopicPartition};
 use crate::config::LogConfig;
 use crate::error::LogError;
 use crate::files::LogFiles;
+use crate::fingerprint::{Fingerprint, FirstData};
 use crate::first_batch::CheckedChange;
 use crate::index::{Entry as _, Index, OffsetEntry, TimeEntry};
 use crate::last_batch::LastBatch;
@@ -44,6 +45,7 @@ pub(crate) struct Segment {
     /// Checksum of the first batch. `None` unless this run has indexed or scrubbed the batch, or
     /// has found it in the segment list or the active marker.
     pub(crate) first_crc: Option<u32>,
+    pub(crate) first_data: FirstData,
     pub(crate) checked_change: CheckedChange,
     /// Largest timestamp in the segment. `None` until it is read.
     pub(crate) max_timestamp: Option<MaxTimestamp>,
@@ -72,6 +74,7 @@ impl Segment {
             last_append_time: now,
             first_timestamp: None,
             first_crc: None,
+            first_data: FirstData::Unknown,
             checked_change: CheckedChange::default(),
             max_timestamp: Some(MaxTimestamp {
                 timestamp: Timestamp::NONE,
@@ -114,6 +117,13 @@ impl Segment {
         segment
     }
 
+    pub(crate) fn fingerprint(&self) -> Option<Fingerprint> {
+        Some(Fingerprint {
+            first_crc: self.first_crc?,
+            first_data: self.first_data,
+        })
+    }
+
     pub(crate) fn has_transaction_index(&self) -> bool {
         self.transaction_index_bytes > 0
     }
@@ -131,6 +141,7 @@ impl Segment {
             self.first_timestamp.get_or_insert(header.max_timestamp);
             self.first_crc.get_or_insert(header.crc);
         }
+        self.first_data.append(position, header);
         let previous_max = self.max_timestamp.unwrap_or(MaxTimestamp {
             timestamp: Timestamp::NONE,
             offset: self.base,
@@ -308,6 +319,7 @@ impl Segment {
         self.time_index.last(times)?;
         self.size = position;
         self.last_batch = None;
+        self.first_data.forget_from(position);
         self.bytes_since_entry = 0;
         if position == 0 {
             (self.first_timestamp, self.first_crc) = (None, None);

@@ -163,7 +163,7 @@ impl PartitionLog {
             active_base: sizes.keys().next_back().copied().unwrap_or_default(),
             active_bytes: sizes.values().next_back().map_or(0, |it| it.log),
             transaction_index_bytes: sizes.values().map(|it| it.transaction_index).sum(),
-            first_batch_count: self.first_batch_crcs().count(),
+            first_batch_count: self.fingerprints().count(),
             replacement_count: self.replacement_count,
         };
         if self.is_active_segment_listed() {
@@ -327,7 +327,7 @@ impl PartitionLog {
     /// Writes the list if it is outdated, and then returns the unflushed file. A lack of space or
     /// file descriptors is not an error.
     pub(crate) fn save_segment_list(&mut self) -> Result<Option<Arc<dyn File>>, LogError> {
-        self.prune_missing_first_crcs();
+        self.prune_missing_fingerprints();
         let version = self.current_list_version();
         let is_trivial =
             |it: ListVersion| it.active_base == Offset::ZERO && it.transaction_index_bytes == 0;
@@ -409,7 +409,7 @@ impl PartitionLog {
                 .iter()
                 .map(|it| it.transaction_index_bytes)
                 .sum(),
-            first_batch_count: self.first_batch_crcs().count(),
+            first_batch_count: self.fingerprints().count(),
             replacement_count: self.replacement_count,
         }
     }

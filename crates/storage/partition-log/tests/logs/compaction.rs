@@ -1,6 +1,7 @@
 //! Tests log compaction, partly against a model of Kafka's rules.
 
 mod epochs;
+mod fingerprints;
 mod gaps;
 mod mistakes;
 mod ownership;

@@ -120,7 +120,7 @@ fn log_without_markers_is_cleaned_from_its_start() {
     assert!(fixture.run_cleaning(i64::MAX, &OPTIONS).unwrap().is_some());
 }
 
-fn append_transaction(
+pub(super) fn append_transaction(
     fixture: &mut CompactionFixture,
     id: i64,
     committed: bool,

@@ -1,0 +1,112 @@
+//! Segments whose first batch does not tell them from other ones.
+
+use types::Offset;
+
+use super::returned_files::append_transaction;
+use super::{CompactionFixture, OPTIONS, config};
+use crate::support::segment_path;
+
+/// The size of a transaction marker.
+const MARKER_BYTES: usize = 78;
+
+fn roll(fixture: &mut CompactionFixture) {
+    fixture.log().roll_before_next_append();
+    fixture.append(&[(Some(9), Some("last".into()))]);
+    fixture.flush();
+}
+
+fn clean(fixture: &mut CompactionFixture) {
+    roll(fixture);
+    fixture.run_cleaning(i64::MAX, &OPTIONS).unwrap().unwrap();
+}
+
+fn first_segment(fixture: &CompactionFixture) -> Vec<u8> {
+    fixture.disk.disk.content(&segment_path(0, "log"))
+}
+
+fn set_first_segment(fixture: &CompactionFixture, content: Vec<u8>) {
+    (fixture.disk.disk).set_content(&segment_path(0, "log"), content);
+}
+
+/// Returns a log whose first segment starts with a marker, and then has `value`.
+fn log_with_marker_first(value: &str) -> CompactionFixture {
+    let mut fixture = CompactionFixture::new(config());
+    append_transaction(&mut fixture, 7, true, 0);
+    fixture.append(&[(Some(0), Some(value.into()))]);
+    fixture.append(&[(Some(1), Some(value.into()))]);
+    clean(&mut fixture);
+    fixture
+}
+
+#[test]
+fn segment_of_another_log_is_noticed_although_it_starts_with_the_same_marker() {
+    for value in ["b", "bbb", "bbbbb"] {
+        for is_running in [true, false] {
+            let mut fixture = log_with_marker_first("aaa");
+            let other = first_segment(&log_with_marker_first(value));
+            assert_eq!(
+                other[..MARKER_BYTES],
+                first_segment(&fixture)[..MARKER_BYTES]
+            );
+            fixture.restart_clean();
+            if is_running {
+                set_first_segment(&fixture, other);
+                let now = fixture.now;
+                assert!(fixture.log().segment_check(..).finds_loss().unwrap());
+                assert!(fixture.log().isolate_missing_files(now).is_err());
+                (fixture.log, fixture.directory) = (None, None);
+                fixture.disk.disk.crash_process();
+            } else {
+                fixture.close_clean();
+                set_first_segment(&fixture, other);
+            }
+            let recovery = fixture.open_corrupt();
+            assert!(recovery.foreign_segments.is_some(), "{value} {is_running}");
+        }
+    }
+}
+
+#[test]
+fn corrupt_or_shortened_segment_that_starts_with_a_marker_is_not_foreign() {
+    let own = first_segment(&log_with_marker_first("aaa"));
+    for at in MARKER_BYTES..own.len() {
+        let mut corrupt = own.clone();
+        corrupt[at] ^= 1;
+        for content in [corrupt, own[..at].to_vec()] {
+            let mut fixture = log_with_marker_first("aaa");
+            fixture.close_clean();
+            set_first_segment(&fixture, content);
+            assert!(fixture.open_corrupt().foreign_segments.is_none(), "{at}");
+        }
+    }
+}
+
+#[test]
+fn data_that_follows_a_truncation_is_not_foreign() {
+    let mut fixture = CompactionFixture::new(config());
+    append_transaction(&mut fixture, 7, true, 0);
+    fixture.append(&[(Some(0), Some("old".into()))]);
+    clean(&mut fixture);
+    let now = fixture.now;
+    fixture.log().truncate_to(Offset(2), now).unwrap();
+    fixture.append(&[(Some(0), Some("new".into()))]);
+    roll(&mut fixture);
+    fixture.close_clean();
+    assert!(fixture.open_corrupt().foreign_segments.is_none());
+}
+
+#[test]
+fn older_segment_that_is_shorter_is_noticed_while_the_log_is_open() {
+    let mut fixture = CompactionFixture::new(config());
+    for key in [0, 1] {
+        fixture.append(&[(Some(key), Some("a".into()))]);
+    }
+    let older = first_segment(&fixture);
+    fixture.append(&[(Some(0), Some("longer".into()))]);
+    clean(&mut fixture);
+    assert!(older.len() < first_segment(&fixture).len());
+    set_first_segment(&fixture, older);
+    let now = fixture.now;
+    fixture.log().isolate_missing_files(now).unwrap();
+    assert!(fixture.log().has_older_segment());
+}
