@@ -204,7 +204,9 @@ fn commit_reaches_forgotten_partition_that_outlasts_the_lookup_offline() {
 fn transaction_that_only_an_offline_partition_knows_cannot_continue() {
     const STATE: &str = "__transaction_state";
     let properties = "unclean.leader.election.enable=true\nhighwater.recovery.wait.ms=1000\n";
-    let (ref mut fixture, producer) = start_with(true, properties);
+    let (ref mut fixture, mut producer) = start_with(true, properties);
+    producer.send(fixture, TOPICS[0]);
+    assert_eq!(producer.end(fixture, TxnResult::Commit), 0);
     fixture.reassign(STATE, &[2, 3]);
     fixture.wait_until("a follower", |it| it.partition(STATE, 0).in_sync.len() == 2);
     fixture.stop_node(TOPICS[0].1);

@@ -1,8 +1,8 @@
 //! Segments whose first batch does not tell them from other ones.
 
-use types::Offset;
+use types::{Offset, ProducerId};
 
-use super::returned_files::append_transaction;
+use super::returned_files::{append_marker, append_transaction};
 use super::{CompactionFixture, OPTIONS, config};
 use crate::support::segment_path;
 
@@ -84,11 +84,11 @@ fn corrupt_or_shortened_segment_that_starts_with_a_marker_is_not_foreign() {
 #[test]
 fn data_that_follows_a_truncation_is_not_foreign() {
     let mut fixture = CompactionFixture::new(config());
-    append_transaction(&mut fixture, 7, true, 0);
+    append_marker(&mut fixture, ProducerId(7), true);
     fixture.append(&[(Some(0), Some("old".into()))]);
-    clean(&mut fixture);
+    roll(&mut fixture);
     let now = fixture.now;
-    fixture.log().truncate_to(Offset(2), now).unwrap();
+    fixture.log().truncate_to(Offset(1), now).unwrap();
     fixture.append(&[(Some(0), Some("new".into()))]);
     roll(&mut fixture);
     fixture.close_clean();

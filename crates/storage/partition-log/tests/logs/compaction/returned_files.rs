@@ -138,6 +138,11 @@ pub(super) fn append_transaction(
     );
     fixture.append_batch(&builder);
     (1..=other_records).for_each(|key| fixture.append(&[(Some(key), Some("1".into()))]));
+    append_marker(fixture, id, committed);
+}
+
+pub(super) fn append_marker(fixture: &mut CompactionFixture, id: ProducerId, committed: bool) {
+    let (epoch, now) = (ProducerEpoch(0), fixture.now);
     let marker = EndTransactionMarker {
         committed,
         coordinator_epoch: 0,
