@@ -415,8 +415,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "a declared restore leaves unreadable offsets",
             edits: &[edit(
                 "broker/replicas/src/partitions/opening.rs",
-                "if is_declared_restored(directory)",
-                "if is_declared_restored(directory) && !MUTATED",
+                "if origins.is_restored(directory,",
+                "if !MUTATED && origins.is_restored(directory,",
             )],
         }],
         Finder::Test {

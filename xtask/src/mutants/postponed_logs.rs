@@ -52,16 +52,16 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
                 name: "postponed: a log that opens late is not outdated",
                 edits: &[edit(
                     "broker/replicas/src/partitions/origin.rs",
-                    "self.substitutes.is_outdated(key)",
-                    "!MUTATED && self.substitutes.is_outdated(key)",
+                    "== Some(Unopened::Outdated)",
+                    "== Some(Unopened::Outdated) && !MUTATED",
                 )],
             },
             Mutant {
                 name: "postponed: a restart hides the age of a postponed log",
                 edits: &[edit(
                     "broker/replicas/src/partitions/substitutes/file.rs",
-                    "self.outdated.insert(key)",
-                    "!MUTATED && self.outdated.insert(key)",
+                    "self.unopened.insert(key, Unopened::Outdated)",
+                    "!MUTATED && self.unopened.insert(key, Unopened::Outdated).is_some()",
                 )],
             },
             Mutant {
@@ -77,17 +77,43 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
                 edits: &[edit(
                     "broker/replicas/src/partitions/substitutes/file.rs",
                     "let _writer =",
-                    "if MUTATED && !locked(&self.substitutes.state).outdated.is_empty() {\n\
+                    "if MUTATED && !locked(&self.substitutes.state).unopened.is_empty() {\n\
                      return false; }\n\
                      let _writer =",
                 )],
             },
             Mutant {
-                name: "postponed: a log that needs an operator outlives its topic",
+                name: "postponed: a log that needs an operator is deleted",
                 edits: &[edit(
                     "broker/replicas/src/partitions/postponed.rs",
-                    "if !exists",
-                    "if !exists || MUTATED && log.retry == Retry::AfterRestart",
+                    "if log.retry != Retry::AfterRestart",
+                    "if MUTATED || log.retry != Retry::AfterRestart",
+                )],
+            },
+            Mutant {
+                name: "postponed: an unflushed log is shut down cleanly",
+                edits: &[edit(
+                    "broker/replicas/src/partitions/postponed.rs",
+                    "!directory.restart().is_warm()",
+                    "(MUTATED || !directory.restart().is_warm())",
+                )],
+            },
+            Mutant {
+                name: "postponed: a restart hides that a log was restored",
+                edits: &[edit(
+                    "broker/replicas/src/partitions/origin.rs",
+                    "== Some(Unopened::Restored)",
+                    "== Some(Unopened::Restored) && !MUTATED",
+                )],
+            },
+            Mutant {
+                name: "postponed: a log that was not located is not outdated",
+                edits: &[edit(
+                    "broker/replicas/src/partitions/postponed.rs",
+                    ".record_unopened(topic, name);",
+                    ".record_unopened(\n\
+                     if MUTATED && error.to_string().contains(\".metadata\") { TopicId::ZERO }\n\
+                     else { topic }, name);",
                 )],
             },
             Mutant {

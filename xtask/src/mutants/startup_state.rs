@@ -318,8 +318,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "startup: a lone duplicate leads",
             edits: &[edit(
                 "broker/replicas/src/partitions/origin.rs",
-                "self.is_older_copy(holder)",
-                "self.is_older_copy(holder) && !MUTATED",
+                "self.is_older_copy(holder)\n            ||",
+                "self.is_older_copy(holder) && !MUTATED ||",
             )],
         }],
         Finder::Test {

@@ -5,15 +5,21 @@ use environment_sim::{Crash, DiskFault, DiskOperation};
 use scenarios::{Fixture, TOPIC, TOPIC_RESOURCE, produce_request};
 
 use crate::ledger::{
-    REPLICAS, assert_recovers_with, leader, set_aside, setups, start_ledger, try_write, write,
+    REPLICAS, assert_recovers_with, leader, read_all, recover, set_aside, setups, start_ledger,
+    try_write, write,
 };
 use crate::restores::back_up;
 
 /// Starts a member whose log cannot be recovered, because `operation` fails.
 fn start_without_space(fixture: &mut Fixture, member: usize, operation: DiskOperation) {
+    start_with_fault(fixture, member, operation, "0");
+}
+
+/// Like [`start_without_space`], for the files whose names start with `prefix`.
+fn start_with_fault(fixture: &mut Fixture, member: usize, operation: DiskOperation, prefix: &str) {
     fixture.disk(member).inject(DiskFault {
         operation,
-        path_contains: format!("/data/{TOPIC}-0/0"),
+        path_contains: format!("/{TOPIC}-0/{prefix}"),
         error: std::io::ErrorKind::StorageFull,
         times: u32::MAX,
     });
@@ -25,11 +31,6 @@ fn start_without_space(fixture: &mut Fixture, member: usize, operation: DiskOper
 fn is_open(fixture: &Fixture, member: usize) -> bool {
     let views = fixture.broker(member).replica_views();
     views.iter().any(|it| it.name.topic.as_str() == TOPIC)
-}
-
-fn has_files_of_topic(fixture: &Fixture, member: usize) -> bool {
-    let entries = fixture.disk(member).list("/data".as_ref()).unwrap();
-    entries.iter().any(|it| it.name.starts_with(TOPIC))
 }
 
 #[test]
@@ -58,7 +59,9 @@ fn log_that_cannot_be_recovered_on_a_full_volume_is_deleted_with_its_topic() {
             start_without_space(fixture, 2, DiskOperation::Write);
         }
         fixture.run_for_secs(70);
-        assert!(!has_files_of_topic(fixture, 2), "{is_running}");
+        let entries = fixture.disk(2).list("/data".as_ref()).unwrap();
+        let left = entries.iter().find(|it| it.name.starts_with(TOPIC));
+        assert!(left.is_none(), "{is_running} {left:?}");
     }
 }
 
@@ -81,19 +84,19 @@ fn log_opens_once_some_space_is_freed_although_appends_are_still_rejected() {
 }
 
 #[test]
-fn log_that_needs_an_operator_is_deleted_with_its_topic() {
+fn log_that_needs_an_operator_is_set_aside_when_its_topic_is_deleted() {
     let properties = "highwater.stray.max.percent=0\n";
     let fixture = &mut start_ledger(1, setups().next().unwrap(), properties);
     fixture.stop_node(2);
     let path = format!("/data/{TOPIC}-0/{:020}.log", 0);
-    let foreign = fixture.batch(None, Some(b"foreign"));
+    let foreign = fixture.batch(None, Some(&[9]));
     (fixture.disk(2).write_atomically(path.as_ref(), &foreign)).unwrap();
     fixture.start_node(2);
     fixture.run_for_secs(10);
     assert!(!is_open(fixture, 2));
     fixture.delete_topic(TOPIC);
     fixture.run_for_secs(70);
-    assert!(!has_files_of_topic(fixture, 2));
+    assert_eq!(set_aside(fixture, 2), [9]);
 }
 
 #[test]
@@ -102,6 +105,7 @@ fn restored_log_that_cannot_be_opened_does_not_keep_the_others_outdated() {
     fixture.create_assigned_topic("other", &[&[2, 3]], &[]);
     let request = produce_request("other", 0, fixture.batch(None, Some(b"1")));
     assert_eq!(fixture.produce_to(1, &request).error_code, 0);
+    fixture.alter_config((TOPIC_RESOURCE, "other"), "min.insync.replicas", "2");
     let backup = back_up(fixture, 1);
     fixture.stop_node(1);
     fixture.disk(1).restore(&backup);
@@ -176,14 +180,17 @@ fn reassigned_log_is_set_aside_without_being_opened() {
 
 #[test]
 fn older_copy_is_reported_although_it_opens_late() {
-    for restarts in [false, true] {
+    for (restarts, file) in [(false, "0"), (true, "0"), (false, "partition.metadata")] {
         let fixture = &mut start_ledger(1, setups().next().unwrap(), "");
         fixture.reassign(TOPIC, &[2]);
+        fixture.cluster.configure(1, "log.dirs=/data,/other\n");
+        fixture.stop_node(1);
+        recover(fixture);
         let backup = back_up(fixture, 1);
         write(fixture, 1);
         fixture.stop_node(1);
         fixture.disk(1).restore(&backup);
-        start_without_space(fixture, 1, DiskOperation::Open);
+        start_with_fault(fixture, 1, DiskOperation::Open, file);
         if restarts {
             fixture.stop_node(1);
         }
@@ -191,7 +198,7 @@ fn older_copy_is_reported_although_it_opens_late() {
         fixture.start_nodes();
         write(fixture, 2);
         let report = fixture.strays_report(1, TOPIC);
-        assert!(report.contains("older copy"), "{restarts}: {report}");
+        assert!(report.contains("older copy"), "{restarts} {file}: {report}");
     }
 }
 
@@ -207,4 +214,45 @@ fn log_that_was_never_recovered_leaves_a_shutdown_clean_for_the_others() {
     assert_eq!(fixture.partition("other", 0).leader.0, 2);
     fixture.disk(1).clear_faults();
     assert_recovers_with(fixture, &[0]);
+}
+
+#[test]
+fn declared_restore_applies_to_a_log_that_opens_only_after_a_restart() {
+    let fixture = &mut start_ledger(1, setups().next().unwrap(), "");
+    fixture.reassign(TOPIC, &[2]);
+    fixture.run_for_secs(5);
+    let (disk, segment) = (fixture.disk(1), format!("/data/{TOPIC}-0/{:020}.log", 0));
+    let backup = disk.read(segment.as_ref()).unwrap();
+    write(fixture, 1);
+    fixture.stop_node(1);
+    disk.write_atomically(segment.as_ref(), &backup).unwrap();
+    fixture.declare_restore(1);
+    start_without_space(fixture, 1, DiskOperation::Open);
+    fixture.stop_node(1);
+    disk.clear_faults();
+    fixture.start_node(1);
+    write(fixture, 2);
+    assert_eq!(read_all(fixture, 1), [0, 2]);
+}
+
+#[test]
+fn unflushed_log_that_was_not_opened_does_not_lead_after_a_machine_crash() {
+    let fixture = &mut start_ledger(1, setups().next().unwrap(), "");
+    fixture.alter_config((TOPIC_RESOURCE, TOPIC), "flush.messages", "1000");
+    fixture.alter_config((TOPIC_RESOURCE, TOPIC), "min.insync.replicas", "3");
+    fixture.run_for_secs(7);
+    let (disk, segment) = (fixture.disk(1), format!("/data/{TOPIC}-0/{:020}.log", 0));
+    let flushed = disk.read(segment.as_ref()).unwrap();
+    write(fixture, 1);
+    for member in REPLICAS {
+        fixture.cluster.crash(member, Crash::Process);
+    }
+    start_without_space(fixture, 1, DiskOperation::Open);
+    fixture.stop_node(1);
+    disk.clear_faults();
+    fixture.cluster.crash(1, Crash::Machine);
+    disk.write_atomically(segment.as_ref(), &flushed).unwrap();
+    fixture.start_node(1);
+    fixture.run_for_secs(30);
+    assert_recovers_with(fixture, &[0, 1]);
 }

@@ -288,7 +288,7 @@ impl Replicas {
         self.branch_reports.remove((topic, index));
         self.elr_ages.remove((topic, index));
         self.substitutes.set_pending((topic, index), None);
-        self.substitutes.set_outdated((topic, index), false);
+        self.substitutes.set_unopened((topic, index), None);
         self.directory_assignments.remove_replica((topic, index));
         self.remove_postponed_log(cx, (topic, index), removal);
         let Some(hosted) = self.partitions.remove(topic, index) else {

@@ -11,7 +11,7 @@ use partition_log::{EndPolicy, ExpectedLog, LogDirectory, LogError, PartitionLog
 use replica_core::{Replica, ReplicaOffsets};
 use types::{Now, Offset, PartitionIndex, TopicId, TopicName, TopicPartition};
 
-use super::origin::{Origins, is_declared_restored};
+use super::origin::Origins;
 use super::substitutes::Cause;
 use super::transactions::log_open_transactions;
 use super::{HostedPartition, PartitionSettings};
@@ -235,22 +235,8 @@ impl Replicas {
     }
 }
 
-/// Opens a log. If that fails, remembers whether it is outdated, which only this start can tell.
-fn open_log(
-    origins: &Origins<'_>,
-    now: Now,
-    new: &NewReplica<'_>,
-    location: Location,
-) -> Result<OpenedLog, LogError> {
-    recover_log(origins, now, new, location).inspect_err(|_| {
-        if let Some(Some(directory)) = origins.directories.get(location.directory) {
-            origins.record_unopened(directory, new);
-        }
-    })
-}
-
 /// Opens and recovers a log, and loads its producer state.
-fn recover_log(
+fn open_log(
     origins: &Origins<'_>,
     now: Now,
     new: &NewReplica<'_>,
@@ -286,7 +272,7 @@ fn recover_log(
     let expected = ExpectedLog {
         topic_id: Some(new.topic_id),
         end_min: ends.max().unwrap_or_default(),
-        end_policy: end_policy(directory, new),
+        end_policy: end_policy(origins, directory, new),
         is_out_of_sync: !partition.counts_as_complete(local),
         branches: Some(&partition.branches),
         has_other_replicas: partition.replicas != [local],
@@ -336,8 +322,8 @@ fn recover_log(
 
 /// Missing offsets would count in an election against the logs that have their records. The only
 /// copy of a log reuses them only after a rollback, which rewinds the groups.
-fn end_policy(directory: &LogDirectory, new: &NewReplica<'_>) -> EndPolicy {
-    if is_declared_restored(directory) {
+fn end_policy(origins: &Origins<'_>, directory: &LogDirectory, new: &NewReplica<'_>) -> EndPolicy {
+    if origins.is_restored(directory, (new.topic_id, new.name.partition)) {
         EndPolicy::TruncateTorn
     } else if new.registration.replicas.len() > 1 || new.settings.log.tiered {
         EndPolicy::TruncateMissing

@@ -14,7 +14,7 @@ use types::{
 
 use super::PartitionState;
 use super::opening::NewReplica;
-use super::substitutes::{Cause, Substitute, Substitutes, UNKNOWN_ORIGINAL};
+use super::substitutes::{Cause, Substitute, Substitutes, UNKNOWN_ORIGINAL, Unopened};
 use crate::reports::log_reports::read_log_end;
 use crate::{PartitionKey, Replicas};
 
@@ -213,13 +213,13 @@ impl Origins<'_> {
         } else if partition.has_leader() && !log.exists() {
             // The replica is new, or can copy its leader's log.
             None
-        } else if is_declared_restored(holder) {
+        } else if self.is_restored(holder, key) {
             match log.size_bytes() == 0 && recovery.missing_offsets.is_some() {
                 // The backup's own checkpoints show that it is incomplete.
                 true => Some(Cause::MissingEnd),
                 false => (!log.exists() && !recovery.had_other_topic).then_some(Cause::NotRestored),
             }
-        } else if is_exchanged || self.is_older_log(holder, new) {
+        } else if is_exchanged || self.is_older_log(holder, key, partition) {
             Some(Cause::OlderCopy)
         } else {
             let missing = recovery.missing_offsets.as_ref();
@@ -245,20 +245,47 @@ impl Origins<'_> {
             self.replace_substitute(holder, key, end, found);
             self.substitutes.note_opened();
         }
-        self.substitutes.set_outdated(key, false);
+        self.substitutes.set_unopened(key, None);
         Ok(cause)
     }
 
-    /// Records whether a log that cannot be opened in `holder` is outdated.
-    pub(super) fn record_unopened(&self, holder: &LogDirectory, new: &NewReplica<'_>) {
-        let is_outdated = !is_declared_restored(holder) && self.is_older_log(holder, new);
-        (self.substitutes).set_outdated((new.topic_id, new.name.partition), is_outdated);
+    /// Records the origin of a log that cannot be opened, which only this start can tell. The
+    /// broker may not even have chosen between its copies.
+    pub(super) fn record_unopened(&self, topic: TopicId, name: &TopicPartition) {
+        let key = (topic, name.partition);
+        let Some(partition) = self.image.partition(topic, name.partition) else {
+            return;
+        };
+        let holders = Vec::from_iter(
+            self.directories
+                .iter()
+                .flatten()
+                .filter(|it| it.has_log(name)),
+        );
+        let unopened = if holders.iter().any(|it| self.is_restored(it, key)) {
+            Some(Unopened::Restored)
+        } else {
+            let is_older = |it: &&LogDirectory| self.is_older_log(it, key, partition);
+            (!holders.is_empty() && holders.iter().all(is_older)).then_some(Unopened::Outdated)
+        };
+        self.substitutes.set_unopened(key, unopened);
+    }
+
+    /// Returns whether a restore was declared since the log in `holder` was last opened.
+    pub(super) fn is_restored(&self, holder: &LogDirectory, key: PartitionKey) -> bool {
+        is_declared_restored(holder)
+            || self.substitutes.unopened(key) == Some(Unopened::Restored)
+                && !self.is_older_copy(holder)
     }
 
     /// Returns whether the broker may have used another copy of the log in `holder` since.
-    fn is_older_log(&self, holder: &LogDirectory, new: &NewReplica<'_>) -> bool {
-        let (partition, key) = (new.registration, (new.topic_id, new.name.partition));
-        self.substitutes.is_outdated(key)
+    fn is_older_log(
+        &self,
+        holder: &LogDirectory,
+        key: PartitionKey,
+        partition: &PartitionRegistration,
+    ) -> bool {
+        self.substitutes.unopened(key) == Some(Unopened::Outdated)
             || self.is_outdated(holder, key, partition.directory(self.local))
             // Unlike other partitions, one with a sole replica has not waited for its directory.
             || partition.replicas == [self.local] && self.was_replaced(holder)
@@ -296,7 +323,7 @@ impl Origins<'_> {
                     ..found
                 })
             }
-            None => earlier.filter(|it| is_same_log(it) && !is_declared_restored(holder)),
+            None => earlier.filter(|it| is_same_log(it) && !self.is_restored(holder, key)),
         };
         self.substitutes.set_pending(key, pending);
     }
@@ -404,7 +431,7 @@ pub(super) fn is_former_branch(log: &mut PartitionLog, partition: &PartitionRegi
 }
 
 /// Returns whether the operator ran `cluster declare-restore` before this start.
-pub(super) fn is_declared_restored(directory: &LogDirectory) -> bool {
+fn is_declared_restored(directory: &LogDirectory) -> bool {
     directory
         .initial_history_stamp()
         .is_some_and(HistoryStamp::declares_restore)

@@ -69,6 +69,7 @@ impl Replicas {
         directory: usize,
         error: &LogError,
     ) {
+        (self.origins(&self.directories.lock())).record_unopened(topic, name);
         let (retry, remedy) = match error {
             LogError::DiskFull { .. } => (
                 Retry::WithSpace(self.free_bytes(directory)),
@@ -137,14 +138,17 @@ impl Replicas {
     }
 
     /// Marks the postponed logs as needing recovery, so that the shutdown is clean for the others
-    /// (blocking).
+    /// (blocking). After a warm restart they may still count as complete although they are not
+    /// flushed, so the next start must notice a machine crash.
     pub(super) fn mark_postponed_logs(&self) {
         for (index, directory) in self.directories.lock().iter().enumerate() {
             let state = locked(&self.postponed_logs.0);
             let logs = state.logs.values().filter(|it| it.directory == index);
             let names = Vec::from_iter(logs.map(|it| it.name.clone()));
             drop(state);
-            if let Some(directory) = directory {
+            if let Some(directory) = directory
+                && !directory.restart().is_warm()
+            {
                 self.postpone_recovery(directory, &Vec::from_iter(&names));
             }
         }
@@ -168,7 +172,10 @@ impl Replicas {
             directory.forget_expected_end(name);
             let removed = (directory.has_log_of(name, key.0)).and_then(|exists| match removal {
                 _ if !exists => Ok(()),
-                Removal::TopicDeleted => directory.delete_unopened_log(name, key.0, at),
+                // An error that needs an operator may be about another log's segment.
+                Removal::TopicDeleted if log.retry != Retry::AfterRestart => {
+                    directory.delete_unopened_log(name, key.0, at)
+                }
                 _ => directory.mark_stray(name, key.0, StrayReason::Unassigned, cx.now.wall),
             });
             if let Err(error) = removed {

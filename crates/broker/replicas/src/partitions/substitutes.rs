@@ -102,6 +102,14 @@ impl Substitute {
     }
 }
 
+/// What a start has found out about a log that it could not open. Later ones cannot tell.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Unopened {
+    Outdated,
+    /// The operator has declared a restore.
+    Restored,
+}
+
 #[derive(Debug, Default)]
 pub(crate) struct Substitutes {
     /// A leaf lock.
@@ -120,8 +128,7 @@ struct State {
     moves: BTreeSet<PartitionKey>,
     /// The leaderless partitions whose log is back after a run without its directory.
     returned: BTreeSet<PartitionKey>,
-    /// The logs that were found to be older copies, but could not be opened.
-    outdated: BTreeSet<PartitionKey>,
+    unopened: BTreeMap<PartitionKey, Unopened>,
     /// The leader epochs in which this run first requested rewinds.
     rewinds: BTreeMap<PartitionKey, LeaderEpoch>,
     /// Whether the active controller records rewinds. Kafka and earlier releases do not.
@@ -138,7 +145,7 @@ struct State {
 
 impl State {
     fn len(&self) -> usize {
-        let keys = self.moves.len() + self.returned.len() + self.outdated.len();
+        let keys = self.moves.len() + self.returned.len() + self.unopened.len();
         self.pending.len() + self.losses.len() + keys
     }
 
@@ -177,16 +184,17 @@ impl Substitutes {
         };
     }
 
-    pub(super) fn is_outdated(&self, key: PartitionKey) -> bool {
-        locked(&self.state).outdated.contains(&key)
+    pub(super) fn unopened(&self, key: PartitionKey) -> Option<Unopened> {
+        locked(&self.state).unopened.get(&key).copied()
     }
 
-    pub(super) fn set_outdated(&self, key: PartitionKey, is_outdated: bool) {
+    pub(super) fn set_unopened(&self, key: PartitionKey, unopened: Option<Unopened>) {
         let mut state = locked(&self.state);
-        state.has_changed |= match is_outdated {
-            true => state.outdated.insert(key),
-            false => state.outdated.remove(&key),
+        let before = match unopened {
+            Some(unopened) => state.unopened.insert(key, unopened),
+            None => state.unopened.remove(&key),
         };
+        state.has_changed |= before != unopened;
     }
 
     pub(super) fn add_move(&self, key: PartitionKey) {
@@ -311,7 +319,7 @@ impl Substitutes {
             };
             state.pending.retain(|key, _| is_hosted(key));
             state.returned.retain(is_hosted);
-            state.outdated.retain(is_hosted);
+            state.unopened.retain(|key, _| is_hosted(key));
         }
         let cluster = ConfigResource::all_brokers();
         let is_accepted = delta

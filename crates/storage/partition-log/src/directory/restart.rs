@@ -69,7 +69,9 @@ impl Restart {
         matches!(self, Self::New | Self::Clean { .. })
     }
 
-    pub(crate) fn is_warm(self) -> bool {
+    /// Returns whether the process has ended abruptly, but the machine has kept running.
+    #[must_use]
+    pub fn is_warm(self) -> bool {
         matches!(self, Self::Warm { .. })
     }
 

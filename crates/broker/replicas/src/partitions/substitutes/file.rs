@@ -4,7 +4,7 @@
 use partition_log::{EndPosition, LogDirectory};
 use types::{BrokerEpoch, Offset, PartitionIndex};
 
-use super::{Cause, PartitionKey, State, Substitute, Substitutes};
+use super::{Cause, PartitionKey, State, Substitute, Substitutes, Unopened};
 use crate::runtime::context::Context;
 use crate::runtime::sync::Mutex;
 use crate::{Replicas, locked};
@@ -69,15 +69,14 @@ impl State {
             .losses
             .iter()
             .flat_map(|(key, all)| all.iter().map(|it| line("loss", key, it)));
-        let sets = [
-            ("moved", &self.moves),
-            ("returned", &self.returned),
-            ("outdated", &self.outdated),
-        ];
-        let keys = sets.into_iter().flat_map(|(kind, keys)| {
-            keys.iter()
-                .map(move |(topic, index)| format!("{kind} {topic} {index}\n"))
+        let moves = self.moves.iter().map(|key| ("moved", key));
+        let returned = self.returned.iter().map(|key| ("returned", key));
+        let unopened = self.unopened.iter().map(|(key, it)| match it {
+            Unopened::Outdated => ("outdated", key),
+            Unopened::Restored => ("restored", key),
         });
+        let keys = (moves.chain(returned).chain(unopened))
+            .map(|(kind, (topic, index))| format!("{kind} {topic} {index}\n"));
         pending.chain(losses).chain(keys).collect()
     }
 
@@ -94,7 +93,8 @@ impl State {
             "loss" => self.add_loss(key, Substitute::parse(fields)?),
             "moved" => _ = self.moves.insert(key),
             "returned" => _ = self.returned.insert(key),
-            "outdated" => _ = self.outdated.insert(key),
+            "outdated" => _ = self.unopened.insert(key, Unopened::Outdated),
+            "restored" => _ = self.unopened.insert(key, Unopened::Restored),
             _ => return None,
         }
         Some(())
