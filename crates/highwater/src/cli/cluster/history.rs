@@ -115,11 +115,8 @@ fn reject_merged_backups(config: &BrokerConfig) -> Result<(), Failure> {
                      other files",
                     log.display()
                 ),
-                format!(
-                    "Move the contents of {} elsewhere, and copy the backup again. If the backup \
-                     itself has these files, remove the partition's active.* files.",
-                    directory.display()
-                ),
+                "Move what you have restored elsewhere, and copy the backup again. If the backup \
+                 itself has these files, remove active.* from all its partitions.",
             ));
         }
     }
