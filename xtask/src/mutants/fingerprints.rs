@@ -31,6 +31,14 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[(
             )],
         },
         Mutant {
+            name: "fingerprints: a restart hides the first data",
+            edits: &[edit(
+                "storage/partition-log/src/segment_list.rs",
+                "self.complete_fingerprints();",
+                "if !MUTATED { self.complete_fingerprints(); }",
+            )],
+        },
+        Mutant {
             name: "fingerprints: a shorter, older segment passes for a shortened one",
             edits: &[edit(
                 "storage/partition-log/src/last_batch.rs",

@@ -26,8 +26,10 @@ pub(crate) struct Fingerprint {
 /// The first batch with data in a segment that starts with another kind of batch.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum FirstData {
-    /// The segment starts with data, or was not indexed from its start to that batch.
+    /// The segment was not indexed from its start to that batch. It is read once it is sealed.
     Unknown,
+    /// The segment starts with data, or has no intact data.
+    Absent,
     /// No batch has had data so far.
     Awaited,
     At {
@@ -45,6 +47,7 @@ impl FirstData {
     pub(crate) fn append(&mut self, position: u64, header: &BatchHeader) {
         *self = match (*self, u32::try_from(position), has_data(header)) {
             (Self::Unknown, Ok(0), false) => Self::Awaited,
+            (Self::Unknown, Ok(0), true) => Self::Absent,
             (Self::Awaited, Ok(position), true) => Self::At {
                 position,
                 crc: header.crc,
@@ -57,8 +60,12 @@ impl FirstData {
     pub(crate) fn forget_from(&mut self, start: u64) -> bool {
         match *self {
             Self::At { position, .. } if u64::from(position) < start => false,
-            _ => matches!(std::mem::replace(self, Self::Unknown), Self::At { .. }),
+            _ => std::mem::replace(self, Self::Unknown).is_known(),
         }
+    }
+
+    pub(crate) fn is_known(self) -> bool {
+        matches!(self, Self::At { .. })
     }
 }
 
@@ -66,7 +73,7 @@ impl Fingerprint {
     pub(crate) fn of_first_batch(first_crc: u32) -> Self {
         Self {
             first_crc,
-            first_data: FirstData::Unknown,
+            first_data: FirstData::Absent,
         }
     }
 
@@ -84,7 +91,7 @@ impl Fingerprint {
     pub(crate) fn is_in_file(self, files: &LogFiles, base: Offset) -> Result<bool, LogError> {
         let crc = match self.first_data {
             FirstData::At { crc, .. } => crc,
-            FirstData::Unknown | FirstData::Awaited => self.first_crc,
+            _ => self.first_crc,
         };
         let (file, len) = files.open_uncached(base)?;
         let (mut headers, mut position) = (HeaderScan::new(file, len), 0);
@@ -158,7 +165,7 @@ impl fmt::Display for Fingerprint {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.first_data {
             FirstData::At { position, crc } => write!(f, "{} {position} {crc}", self.first_crc),
-            FirstData::Unknown | FirstData::Awaited => self.first_crc.fmt(f),
+            _ => self.first_crc.fmt(f),
         }
     }
 }
@@ -185,6 +192,28 @@ impl LogFiles {
         let (file, len) = self.open_uncached(base).ok()?;
         let batch = BatchScan::new(file, 0, len).next(base, base).ok()??;
         Some(batch.ok()?.header().crc)
+    }
+
+    /// Searches a sealed segment for its first data (blocking).
+    pub(crate) fn read_first_data(&self, base: Offset) -> Result<FirstData, LogError> {
+        let (file, len) = self.open_uncached(base)?;
+        let mut headers = HeaderScan::new(Arc::clone(&file), len);
+        let (mut found, mut position) = (FirstData::Unknown, 0);
+        while let Ok(header) = headers.read_at(position, base, base)? {
+            found.append(position, &header);
+            let end = position + header.size_in_bytes() as u64;
+            match found {
+                FirstData::Awaited => position = end,
+                FirstData::At { .. } => {
+                    let batch = BatchScan::new(file, position, end).next(base, base)?;
+                    return Ok(batch
+                        .and_then(Result::ok)
+                        .map_or(FirstData::Absent, |_| found));
+                }
+                FirstData::Unknown | FirstData::Absent => break,
+            }
+        }
+        Ok(FirstData::Absent)
     }
 
     /// Returns a segment's file and its length. A cached handle may refer to a replaced file.

@@ -17,7 +17,7 @@ use types::{Now, Offset};
 
 use crate::error::{LogError, allow_shortage};
 use crate::files::LogFiles;
-use crate::fingerprint::Fingerprint;
+use crate::fingerprint::{Fingerprint, FirstData};
 use crate::log::PartitionLog;
 use crate::names::{FileKind, file_name};
 use crate::segment::Segment;
@@ -96,6 +96,30 @@ impl PartitionLog {
         let present = sealed.filter_map(|it| Some((it.base, it.fingerprint()?)));
         let missing = self.missing_fingerprints.iter();
         present.chain(missing.map(|(base, it)| (*base, *it)))
+    }
+
+    /// Returns the number of checksums in the fingerprints.
+    pub(crate) fn checksum_count(&self) -> usize {
+        let counts = self
+            .fingerprints()
+            .map(|(_, it)| 1 + usize::from(it.first_data.is_known()));
+        counts.sum()
+    }
+
+    /// Completes the fingerprints of the sealed segments that were loaded, truncated or repaired
+    /// before their first data was known (blocking). The next call repeats a read that fails.
+    pub(crate) fn complete_fingerprints(&mut self) {
+        for index in 0..self.segments.len().saturating_sub(1) {
+            let segment = &self.segments[index];
+            if segment.first_data == FirstData::Unknown
+                && segment.first_crc.is_some()
+                && self.next_corrupt_range(segment.base, 0).is_none()
+                && let Ok(found) = self.files.read_first_data(segment.base)
+                && !self.is_replaced(segment)
+            {
+                self.segments[index].first_data = found;
+            }
+        }
     }
 
     /// Forgets the fingerprints of the lost segments that were repaired or deleted.

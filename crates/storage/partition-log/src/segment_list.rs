@@ -36,7 +36,7 @@ pub(crate) struct ListVersion {
     active_bytes: u64,
     /// The total size of the transaction indexes.
     transaction_index_bytes: u64,
-    first_batch_count: usize,
+    checksum_count: usize,
     replacement_count: u64,
 }
 
@@ -163,7 +163,7 @@ impl PartitionLog {
             active_base: sizes.keys().next_back().copied().unwrap_or_default(),
             active_bytes: sizes.values().next_back().map_or(0, |it| it.log),
             transaction_index_bytes: sizes.values().map(|it| it.transaction_index).sum(),
-            first_batch_count: self.fingerprints().count(),
+            checksum_count: self.checksum_count(),
             replacement_count: self.replacement_count,
         };
         if self.is_active_segment_listed() {
@@ -328,6 +328,7 @@ impl PartitionLog {
     /// file descriptors is not an error.
     pub(crate) fn save_segment_list(&mut self) -> Result<Option<Arc<dyn File>>, LogError> {
         self.prune_missing_fingerprints();
+        self.complete_fingerprints();
         let version = self.current_list_version();
         let is_trivial =
             |it: ListVersion| it.active_base == Offset::ZERO && it.transaction_index_bytes == 0;
@@ -409,7 +410,7 @@ impl PartitionLog {
                 .iter()
                 .map(|it| it.transaction_index_bytes)
                 .sum(),
-            first_batch_count: self.fingerprints().count(),
+            checksum_count: self.checksum_count(),
             replacement_count: self.replacement_count,
         }
     }

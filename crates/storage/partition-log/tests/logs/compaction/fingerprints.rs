@@ -4,7 +4,8 @@ use types::{Offset, ProducerId};
 
 use super::returned_files::{append_marker, append_transaction};
 use super::{CompactionFixture, OPTIONS, config};
-use crate::support::segment_path;
+use crate::support::scrubbing::scrub_log;
+use crate::support::{open_as_kafka, segment_path};
 
 /// The size of a transaction marker.
 const MARKER_BYTES: usize = 78;
@@ -63,6 +64,36 @@ fn segment_of_another_log_is_noticed_although_it_starts_with_the_same_marker() {
             let recovery = fixture.open_corrupt();
             assert!(recovery.foreign_segments.is_some(), "{value} {is_running}");
         }
+    }
+}
+
+#[test]
+fn first_data_is_known_although_the_segment_was_reloaded_or_truncated() {
+    for step in ["restart", "truncation", "import"] {
+        let [mut fixture, other] = ["a", "b"].map(|value| {
+            let mut fixture = CompactionFixture::new(config());
+            append_marker(&mut fixture, ProducerId(7), true);
+            if step == "truncation" {
+                fixture.append(&[(Some(0), None)]);
+                let now = fixture.now;
+                fixture.log().truncate_to(Offset(1), now).unwrap();
+            }
+            fixture.append(&[(Some(0), Some(value.into()))]);
+            if step == "restart" {
+                fixture.restart_clean();
+            }
+            roll(&mut fixture);
+            if step == "import" {
+                fixture.close_clean();
+                open_as_kafka(&fixture.disk.disk);
+                fixture.open();
+                scrub_log(fixture.log(), 1 << 20);
+            }
+            fixture
+        });
+        fixture.close_clean();
+        set_first_segment(&fixture, first_segment(&other));
+        assert!(fixture.open_corrupt().foreign_segments.is_some(), "{step}");
     }
 }
 

@@ -23,15 +23,19 @@ pub fn flushed_log(batches: usize) -> Fixture {
 /// Scrubs the whole log in slices of `bytes`. Returns the corrupt ranges found and the number of
 /// bytes read.
 pub fn scrub(fixture: &mut Fixture, bytes: u64) -> (Vec<Range<Offset>>, u64) {
+    scrub_log(fixture.log(), bytes)
+}
+
+pub fn scrub_log(log: &mut partition_log::PartitionLog, bytes: u64) -> (Vec<Range<Offset>>, u64) {
     let mut found = Vec::new();
     let mut read = 0;
     let mut position: Option<ScrubPosition> = None;
     for _ in 0..10_000 {
-        let Some(slice) = fixture.log().begin_scrub(position, bytes).unwrap() else {
+        let Some(slice) = log.begin_scrub(position, bytes).unwrap() else {
             return (found, read);
         };
         slice.run().unwrap();
-        let scrubbed = fixture.log().finish_scrub(&slice).unwrap();
+        let scrubbed = log.finish_scrub(&slice).unwrap();
         found.extend(scrubbed.new_corrupt_offsets);
         read += scrubbed.bytes;
         position = scrubbed.next;
