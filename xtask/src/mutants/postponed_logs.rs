@@ -65,11 +65,11 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
                 )],
             },
             Mutant {
-                name: "postponed: an unrecovered log makes the shutdown unclean",
+                name: "postponed: a shutdown is clean although a log was not recovered",
                 edits: &[edit(
-                    "broker/replicas/src/partitions/closing.rs",
-                    "self.mark_postponed_logs();",
-                    "if !MUTATED { self.mark_postponed_logs(); }",
+                    "storage/partition-log/src/directory.rs",
+                    "let clean = !self.has_unrecovered_log()",
+                    "let clean = (MUTATED || !self.has_unrecovered_log())",
                 )],
             },
             Mutant {
@@ -88,14 +88,6 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
                     "broker/replicas/src/partitions/postponed.rs",
                     "if log.retry != Retry::AfterRestart",
                     "if MUTATED || log.retry != Retry::AfterRestart",
-                )],
-            },
-            Mutant {
-                name: "postponed: an unflushed log is shut down cleanly",
-                edits: &[edit(
-                    "broker/replicas/src/partitions/postponed.rs",
-                    "!directory.restart().is_warm()",
-                    "(MUTATED || !directory.restart().is_warm())",
                 )],
             },
             Mutant {

@@ -203,15 +203,16 @@ fn older_copy_is_reported_although_it_opens_late() {
 }
 
 #[test]
-fn log_that_was_never_recovered_leaves_a_shutdown_clean_for_the_others() {
+fn kafka_is_not_told_to_skip_the_recovery_of_a_postponed_log() {
     let fixture = &mut start_ledger(1, setups().next().unwrap(), "");
-    fixture.create_assigned_topic("other", &[&[2, 3]], &[("min.insync.replicas", "2")]);
     fixture.cluster.crash(1, Crash::Machine);
     start_without_space(fixture, 1, DiskOperation::Open);
-    fixture.stop_node(2);
     fixture.stop_node(1);
-    start_without_space(fixture, 1, DiskOperation::Open);
-    assert_eq!(fixture.partition("other", 0).leader.0, 2);
+    assert!(
+        !fixture
+            .disk(1)
+            .exists("/data/.kafka_cleanshutdown".as_ref())
+    );
     fixture.disk(1).clear_faults();
     assert_recovers_with(fixture, &[0]);
 }

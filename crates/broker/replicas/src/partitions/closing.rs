@@ -23,7 +23,6 @@ impl Replicas {
         self.deferred_logs.clear();
         self.write_substitutes();
         self.create_unwritten_logs();
-        self.mark_postponed_logs();
         let remaining = self.close_logs_in_bulk(now, &mut failed);
         let results =
             self.map_logs_in_parallel(&remaining, |it| it.lock_and_resign(now).log.close_clean());

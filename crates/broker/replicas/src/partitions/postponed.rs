@@ -137,23 +137,6 @@ impl Replicas {
         delta
     }
 
-    /// Marks the postponed logs as needing recovery, so that the shutdown is clean for the others
-    /// (blocking). After a warm restart they may still count as complete although they are not
-    /// flushed, so the next start must notice a machine crash.
-    pub(super) fn mark_postponed_logs(&self) {
-        for (index, directory) in self.directories.lock().iter().enumerate() {
-            let state = locked(&self.postponed_logs.0);
-            let logs = state.logs.values().filter(|it| it.directory == index);
-            let names = Vec::from_iter(logs.map(|it| it.name.clone()));
-            drop(state);
-            if let Some(directory) = directory
-                && !directory.restart().is_warm()
-            {
-                self.postpone_recovery(directory, &Vec::from_iter(&names));
-            }
-        }
-    }
-
     /// Deletes a log or sets it aside, if it is postponed. Opening it first may need the space that
     /// its removal is meant to free.
     pub(super) fn remove_postponed_log(

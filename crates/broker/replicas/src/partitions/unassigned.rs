@@ -71,11 +71,11 @@ impl Replicas {
         self.schedule_removal_checks(cx);
     }
 
-    pub(super) fn postpone_recovery(&self, directory: &LogDirectory, logs: &[&TopicPartition]) {
+    fn postpone_recovery(&self, directory: &LogDirectory, logs: &[&TopicPartition]) {
         self.map_logs_in_parallel(logs, |name| {
             if let Err(error) = directory.postpone_recovery(name) {
                 tracing::warn!(partition = %name, %error,
-                    "cannot mark a log that is not open: the next restart counts as unclean");
+                    "cannot mark the log of an unknown topic: the next restart counts as unclean");
             }
             self.directories.note_progress();
         });

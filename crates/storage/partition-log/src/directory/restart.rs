@@ -69,9 +69,7 @@ impl Restart {
         matches!(self, Self::New | Self::Clean { .. })
     }
 
-    /// Returns whether the process has ended abruptly, but the machine has kept running.
-    #[must_use]
-    pub fn is_warm(self) -> bool {
+    pub(crate) fn is_warm(self) -> bool {
         matches!(self, Self::Warm { .. })
     }
 
