@@ -42,7 +42,7 @@ pub use handle::DirectoryHandle;
 pub use identity::ClusterIdentity;
 pub use last_run::{LastRun, RunId};
 pub use opening::{OfflineDirectory, OpenedDirectories};
-pub(crate) use renaming::rename_partition_directory;
+pub(crate) use renaming::{delete_log_directory, rename_partition_directory};
 pub use restart::Restart;
 
 use self::strays::StrayReason;

@@ -17,7 +17,7 @@ use crate::config::LogConfig;
 use crate::copy_identity::CopyIdentity;
 use crate::corruption::CorruptRange;
 use crate::deletion::Deletion;
-use crate::directory::rename_partition_directory;
+use crate::directory::delete_log_directory;
 use crate::directory::strays::{Stray, StrayReason, mark_stray};
 use crate::environment::LogState;
 use crate::error::{IoContext, LogError};
@@ -25,7 +25,7 @@ use crate::files::{LogFiles, truncate_file};
 use crate::fingerprint::Fingerprint;
 use crate::incomplete::LostFiles;
 use crate::moving::MoveSlot;
-use crate::names::{DirectoryKind, FileKind, file_name};
+use crate::names::{FileKind, file_name};
 use crate::owner_marker::ForeignOwner;
 use crate::read::PositionCache;
 use crate::reservation::Reservation;
@@ -406,14 +406,8 @@ impl PartitionLog {
                 .is_ok_and(|it| it.is_empty())
         };
         if self.exists || is_emptied(&self.files) {
-            let environment = &self.files.environment;
-            let (partition, id) = (
-                &self.files.partition,
-                self.topic_id.unwrap_or(TopicId::ZERO),
-            );
-            let path =
-                rename_partition_directory(environment, partition, id, DirectoryKind::Delete)?;
-            environment.schedule_removal(path, due);
+            let id = self.topic_id.unwrap_or(TopicId::ZERO);
+            delete_log_directory(&self.files.environment, &self.files.partition, id, due)?;
         }
         self.abandon();
         Ok(())

@@ -249,8 +249,8 @@ impl Origins<'_> {
         Ok(cause)
     }
 
-    /// Records the origin of a log that cannot be opened, which only this start can tell. The
-    /// broker may not even have chosen between its copies.
+    /// Records the origin of a log that cannot be opened. All of its copies are checked, because
+    /// the failure may precede the choice of a directory.
     pub(super) fn record_unopened(&self, topic: TopicId, name: &TopicPartition) {
         let key = (topic, name.partition);
         let Some(partition) = self.image.partition(topic, name.partition) else {

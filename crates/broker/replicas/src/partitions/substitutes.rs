@@ -102,7 +102,7 @@ impl Substitute {
     }
 }
 
-/// What a start has found out about a log that it could not open. Later ones cannot tell.
+/// The origin of a log that could not be opened. A restart would erase the evidence.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Unopened {
     Outdated,
@@ -156,6 +156,19 @@ impl State {
     }
 }
 
+/// Replaces or removes an entry, and returns whether the map has changed.
+fn set_entry<T: Copy + PartialEq>(
+    map: &mut BTreeMap<PartitionKey, T>,
+    key: PartitionKey,
+    value: Option<T>,
+) -> bool {
+    let before = match value {
+        Some(value) => map.insert(key, value),
+        None => map.remove(&key),
+    };
+    before != value
+}
+
 impl Substitutes {
     pub(crate) fn pending(&self, key: PartitionKey) -> Option<Substitute> {
         locked(&self.state).pending.get(&key).copied()
@@ -189,12 +202,8 @@ impl Substitutes {
     }
 
     pub(super) fn set_unopened(&self, key: PartitionKey, unopened: Option<Unopened>) {
-        let mut state = locked(&self.state);
-        let before = match unopened {
-            Some(unopened) => state.unopened.insert(key, unopened),
-            None => state.unopened.remove(&key),
-        };
-        state.has_changed |= before != unopened;
+        let state = &mut *locked(&self.state);
+        state.has_changed |= set_entry(&mut state.unopened, key, unopened);
     }
 
     pub(super) fn add_move(&self, key: PartitionKey) {
@@ -241,12 +250,8 @@ impl Substitutes {
 
     /// Replaces or removes the pending substitute of a partition.
     pub(super) fn set_pending(&self, key: PartitionKey, substitute: Option<Substitute>) {
-        let mut state = locked(&self.state);
-        let before = match substitute {
-            Some(substitute) => state.pending.insert(key, substitute),
-            None => state.pending.remove(&key),
-        };
-        state.has_changed |= before != substitute;
+        let state = &mut *locked(&self.state);
+        state.has_changed |= set_entry(&mut state.pending, key, substitute);
     }
 
     pub(super) fn remove_losses(&self, key: PartitionKey, matches: impl Fn(&Substitute) -> bool) {

@@ -5,12 +5,11 @@ use std::sync::Arc;
 use types::{Instant, Now, Offset, TopicId, TopicPartition};
 
 use super::strays::{StrayReason, mark_stray};
-use super::{LogDirectory, Restart, rename_partition_directory};
+use super::{LogDirectory, Restart, delete_log_directory};
 use crate::config::LogConfig;
 use crate::error::LogError;
 use crate::expectation::ExpectedLog;
 use crate::log::{PartitionLog, Recovery};
-use crate::names::DirectoryKind;
 use crate::owner_marker::{ForeignOwner, other_owner};
 
 impl LogDirectory {
@@ -85,10 +84,7 @@ impl LogDirectory {
         topic_id: TopicId,
         due: Instant,
     ) -> Result<(), LogError> {
-        let kind = DirectoryKind::Delete;
-        let path = rename_partition_directory(&self.environment, partition, topic_id, kind)?;
-        self.environment.schedule_removal(path, due);
-        Ok(())
+        delete_log_directory(&self.environment, partition, topic_id, due)
     }
 
     /// Like [`LogDirectory::open_log`], but for the metadata log. The controller closes this log

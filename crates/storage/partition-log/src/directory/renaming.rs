@@ -26,6 +26,18 @@ pub(crate) fn rename_partition_directory(
     Ok(to)
 }
 
+/// Renames a log's directory to `-delete`, and schedules its removal for `due`.
+pub(crate) fn delete_log_directory(
+    environment: &DirectoryState,
+    partition: &TopicPartition,
+    topic_id: TopicId,
+    due: Instant,
+) -> Result<(), LogError> {
+    let path = rename_partition_directory(environment, partition, topic_id, DirectoryKind::Delete)?;
+    environment.schedule_removal(path, due);
+    Ok(())
+}
+
 /// Renames a directory without records to `-delete`, and schedules its removal without a delay.
 pub(super) fn delete_partition_directory(
     environment: &DirectoryState,

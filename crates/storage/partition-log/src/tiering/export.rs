@@ -126,12 +126,8 @@ impl PartitionLog {
             return Err(corrupt.error());
         }
         let missing = || LogError::Inconsistent(format!("no segment starts at offset {base}"));
-        let (
-            index,
-            &Segment {
-                size, first_crc, ..
-            },
-        ) = self.segment_at(base).ok_or_else(missing)?;
+        let (index, segment) = self.segment_at(base).ok_or_else(missing)?;
+        let (size, first_crc) = (segment.size, segment.first_crc);
         let aborted = self.read_transaction_index(index)?.ok_or_else(missing)?;
         let mut epochs = self.epoch_history()?;
         epochs.truncate_from_end(end);

@@ -295,8 +295,6 @@ fn epoch_starting_in_corrupt_batch_keeps_its_start_offset() {
     }
 }
 
-/// The log start offset is checkpointed only periodically, so a crash can bring back deleted
-/// records whose epochs are no longer in the epoch checkpoint.
 #[test]
 fn deleted_records_do_not_reappear_after_a_kill() {
     let mut fixture = Fixture::new(small_config());
@@ -308,6 +306,8 @@ fn deleted_records_do_not_reappear_after_a_kill() {
     assert_eq!(fixture.log().log_start_offset(), Offset(1));
 }
 
+/// The log start offset is checkpointed only periodically, so a crash can bring back deleted
+/// records whose epochs are no longer in the epoch checkpoint.
 #[test]
 fn records_that_reappear_after_crash_keep_their_leader_epochs() {
     let mut fixture = Fixture::new(small_config());
