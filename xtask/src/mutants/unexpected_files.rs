@@ -389,8 +389,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "lost state: the acceptance of a drill covers the original brokers",
             edits: &[edit(
                 "controller/controller-core/src/brokers/register.rs",
-                "if !is_declared",
-                "if !MUTATED && !is_declared",
+                "return image.has_unaccepted_rollback()",
+                "return MUTATED || image.has_unaccepted_rollback()",
             )],
         }],
         Finder::Test {

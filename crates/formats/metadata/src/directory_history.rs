@@ -1,7 +1,8 @@
 //! The internal setting by which the controller recognizes old copies of a broker's directories.
 
-use types::{BrokerEpoch, BrokerId, DirectoryId, IncarnationId, Timestamp};
+use types::{BrokerEpoch, BrokerId, DirectoryId, IncarnationId, LeaderEpoch, Timestamp};
 
+use crate::history::parse_rollback;
 use crate::{BrokerRegistration, ConfigResource, Image, Record, Run};
 
 /// The age of a broker's log directories at its latest start.
@@ -61,6 +62,8 @@ pub struct DirectoryHistory {
     pub missing_directories: Vec<DirectoryId>,
     /// The latest run that is known to be in the [lineage](crate::Lineage) of the directories.
     pub stored_run: Option<Run>,
+    /// The number of the latest rollback after which the broker has run, or 0.
+    pub rollback: LeaderEpoch,
 }
 
 impl DirectoryHistory {
@@ -76,6 +79,7 @@ impl DirectoryHistory {
         directories: Vec::new(),
         missing_directories: Vec::new(),
         stored_run: None,
+        rollback: LeaderEpoch(0),
     };
 
     fn parse(text: &str) -> Option<Self> {
@@ -96,6 +100,7 @@ impl DirectoryHistory {
             directories: parse_ids(fields.next()),
             missing_directories: parse_ids(fields.next()),
             stored_run: fields.next().and_then(Run::parse),
+            rollback: parse_rollback(fields.next().unwrap_or("0"))?,
         })
     }
 
@@ -117,8 +122,8 @@ impl DirectoryHistory {
         });
         let stored_run = self.stored_run.map(|it| it.to_string()).unwrap_or_default();
         format!(
-            "{age} {} {} {} {} {directories} {missing} {stored_run}",
-            self.restored_at.0, self.run, self.shutdown, self.reporter
+            "{age} {} {} {} {} {directories} {missing} {stored_run} {}",
+            self.restored_at.0, self.run, self.shutdown, self.reporter, self.rollback
         )
     }
 

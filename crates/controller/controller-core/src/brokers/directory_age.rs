@@ -100,6 +100,7 @@ pub(super) fn heartbeat_record(
             }
         }
         if heartbeat.has_stored_run {
+            history.rollback = image.last_rollback();
             history.run = broker.epoch;
             // The shutdown of newer directories is still needed to tell them from their snapshots.
             if heartbeat.wants_shutdown && history.age.newer_epoch().is_none() {

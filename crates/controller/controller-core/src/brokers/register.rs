@@ -212,7 +212,6 @@ fn check_history(
     let Some(stamp) = request.stamp else {
         return Ok(StampCheck::Contained);
     };
-    let is_declared = stamp.declared_at != Timestamp::NONE;
     let is_forked = |runs: &StoredRuns| image.is_forked_from(request.id, stamp, &runs.lineage);
     match image.check_stamp(stamp) {
         // An epoch from this controller would hide from the real one that the broker is intact.
@@ -221,12 +220,27 @@ fn check_history(
         _ if request.stored_runs.as_ref().is_some_and(is_forked) => {
             Err(RegistrationError::ForkedDirectories)
         }
-        // The operator has accepted the metadata without this broker, possibly only for a drill.
-        StampCheck::RecordedRollback if !is_declared && !image.has_unaccepted_rollback() => {
+        StampCheck::RecordedRollback if !belongs_to_last_rollback(image, request, stamp) => {
             Ok(StampCheck::NewRollback)
         }
         check => Ok(check),
     }
+}
+
+/// Returns whether the latest rollback covers what a broker with an earlier `stamp` may have lost.
+fn belongs_to_last_rollback(
+    image: &Image,
+    request: &BrokerRegistrationRequest,
+    stamp: HistoryStamp,
+) -> bool {
+    if stamp.declared_at == Timestamp::NONE {
+        // Otherwise the metadata was accepted without this broker, possibly only for a drill.
+        return image.has_unaccepted_rollback();
+    }
+    // The date proves nothing: a clock may be wrong, or a copy may have been declared in advance.
+    let registered = image.broker(request.id).map(|it| it.incarnation_id);
+    image.directory_history(request.id).rollback < image.last_rollback()
+        || registered == Some(request.incarnation_id)
 }
 
 /// Returns whether an earlier release has started without a directory that may hold a withdrawn

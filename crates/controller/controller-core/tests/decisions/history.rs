@@ -4,7 +4,7 @@ use controller_core::{BrokerRegistrationRequest, Decision, replacing_values};
 use metadata::{Config, HistoryStamp, Position, StampCheck, Term, UNACCEPTED_ROLLBACK};
 use types::{BrokerEpoch, ControllerEpoch, LeaderEpoch, Timestamp, Uuid};
 
-use crate::cluster::{Simulation, WALL};
+use crate::cluster::{Simulation, WALL, all_caught_up};
 
 /// Starts a term. The fixture writes all records in epoch 1.
 fn start_term(simulation: &mut Simulation, id: u128, log: u128) {
@@ -132,6 +132,26 @@ fn only_restore_that_is_declared_after_rollback_is_another_one() {
         simulation.image.recent_rollbacks().len()
     });
     assert_eq!(rollbacks, [1, 1, 2, 2]);
+}
+
+#[test]
+fn restore_of_broker_that_has_run_since_rollback_is_another_one_whatever_its_date() {
+    let declared = HistoryStamp::declared_restore(None, WALL);
+    let mut simulation = cluster();
+    restart_with(&mut simulation, 1, declared);
+    let mut heartbeat = simulation.heartbeat_request(2);
+    heartbeat.has_stored_run = true;
+    simulation.heartbeat(&heartbeat, all_caught_up());
+    let mut repeated = simulation.request(2);
+    repeated.incarnation_id = simulation.image.broker(repeated.id).unwrap().incarnation_id;
+    repeated.stamp = Some(declared);
+    simulation.register(&repeated);
+    assert_eq!(simulation.image.recent_rollbacks().len(), 1);
+    let rollbacks = [3, 2, 1].map(|broker| {
+        restart_with(&mut simulation, broker, declared);
+        simulation.image.recent_rollbacks().len()
+    });
+    assert_eq!(rollbacks, [1, 2, 2]);
 }
 
 #[test]
