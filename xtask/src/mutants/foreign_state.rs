@@ -86,8 +86,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
                 name: "foreign state: a truncation leaves the marker of a removed batch",
                 edits: &[edit(
                     "storage/partition-log/src/truncation.rs",
-                    "plan.position == 0 && it == base",
-                    "plan.position == 0 && it == base && !MUTATED",
+                    "it.names_batch_from(base, position)",
+                    "it.names_batch_from(base, position) && !MUTATED",
                 )],
             },
             Mutant {

@@ -1,9 +1,9 @@
-//! The `active.BASE.CRC.deleted` marker, with the checksum of the active segment's first batch.
+//! The `active.BASE.FINGERPRINT.deleted` marker, with the active segment's [`Fingerprint`].
 //!
 //! The [segment list](crate::first_batch) has those of the sealed segments only, and most logs have
 //! no list. The marker is an empty file. A machine crash may lose it or bring an earlier one back,
-//! but none contradicts the log: a marker is created after its batch is written, and is durably
-//! removed before another batch takes that place.
+//! but none contradicts the log: a marker is created after its batches are written, and is durably
+//! removed before other batches take their place.
 //!
 //! Kafka and earlier releases do not update it, but remove it because of its suffix.
 
@@ -12,7 +12,7 @@ use types::Offset;
 
 use crate::directory::Restart;
 use crate::error::{LogError, allow_shortage};
-use crate::fingerprint::Fingerprint;
+use crate::fingerprint::{Fingerprint, FirstData};
 use crate::first_batch::{CheckedChange, FirstBatch};
 use crate::log::PartitionLog;
 use crate::names::DELETED_SUFFIX;
@@ -23,7 +23,7 @@ const PREFIX: &str = "active.";
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct ActiveMarker {
     pub(crate) base: Offset,
-    pub(crate) crc: u32,
+    pub(crate) fingerprint: Fingerprint,
 }
 
 /// How the segments of a log that is being opened compare with its marker.
@@ -40,10 +40,10 @@ pub(crate) enum ActiveSegment {
 impl ActiveMarker {
     pub(crate) fn parse(entry: &Entry) -> Option<Self> {
         let fields = entry.name.strip_prefix(PREFIX)?;
-        let (base, crc) = fields.strip_suffix(DELETED_SUFFIX)?.split_once('.')?;
+        let (base, fingerprint) = fields.strip_suffix(DELETED_SUFFIX)?.split_once('.')?;
         Some(Self {
             base: Offset(base.parse().ok()?),
-            crc: crc.parse().ok()?,
+            fingerprint: fingerprint.replace('.', " ").parse().ok()?,
         })
     }
 
@@ -52,12 +52,21 @@ impl ActiveMarker {
     }
 
     fn of(segment: &Segment) -> Option<Self> {
-        let (base, crc) = (segment.base, segment.first_crc?);
-        Some(Self { base, crc })
+        let (base, mut fingerprint) = (segment.base, segment.fingerprint()?);
+        if !fingerprint.first_data.is_known() {
+            fingerprint.first_data = FirstData::Absent;
+        }
+        Some(Self { base, fingerprint })
+    }
+
+    /// Returns whether the marker names a batch of the segment `base` at `position` or later.
+    pub(crate) fn names_batch_from(self, base: Offset, position: u64) -> bool {
+        self.base == base && (position == 0 || self.fingerprint.first_data.starts_from(position))
     }
 
     fn name(self) -> String {
-        format!("{PREFIX}{}.{}{DELETED_SUFFIX}", self.base, self.crc)
+        let fingerprint = self.fingerprint.to_string().replace(' ', ".");
+        format!("{PREFIX}{}.{fingerprint}{DELETED_SUFFIX}", self.base)
     }
 }
 
@@ -66,13 +75,17 @@ impl PartitionLog {
     /// evidence, so errors are ignored.
     pub(crate) fn unmark_sealed_segment(&mut self) {
         let active = self.active_segment_base();
-        let _ = self.remove_active_marker_if(|it| it != active);
+        let _ = self.remove_active_marker_if(|it| it.base != active);
     }
 
-    /// Creates the marker if there is none, and the active segment's first batch is known.
+    /// Creates the marker if there is none, or if it lacks the active segment's first data.
     pub(crate) fn mark_active_segment(&mut self) {
+        let current = self.segments.last().and_then(ActiveMarker::of);
+        if let Some(complete) = current.filter(|it| it.fingerprint.first_data.is_known()) {
+            let _ = self.remove_active_marker_if(|it| it != complete);
+        }
         if self.active_marker.is_none() {
-            self.active_marker = self.segments.last().and_then(ActiveMarker::of);
+            self.active_marker = current;
             self.create_active_marker();
         }
     }
@@ -82,7 +95,9 @@ impl PartitionLog {
         let active = self.segments.last_mut();
         if let Some(active) = active.filter(|it| it.size > 0 && !self.files.is_metadata_log()) {
             let marked = self.active_marker.filter(|it| it.base == active.base);
-            let known = active.first_crc.or(marked.map(|it| it.crc));
+            let known = active
+                .first_crc
+                .or(marked.map(|it| it.fingerprint.first_crc));
             active.first_crc = known.or_else(|| self.files.read_first_crc(active.base));
         }
     }
@@ -93,12 +108,12 @@ impl PartitionLog {
         }
     }
 
-    /// Removes the marker if its base offset matches. Call this before the log rewrites a segment.
+    /// Removes the marker if it matches. Call this before the log rewrites a segment.
     pub(crate) fn remove_active_marker_if(
         &mut self,
-        matches: impl FnOnce(Offset) -> bool,
+        matches: impl FnOnce(ActiveMarker) -> bool,
     ) -> Result<(), LogError> {
-        let marker = self.active_marker.take_if(|it| matches(it.base));
+        let marker = self.active_marker.take_if(|it| matches(*it));
         self.flush_state.directory_changed |= marker.is_some();
         marker.map_or(Ok(()), |it| self.files.remove(&it.name()))
     }
@@ -139,6 +154,10 @@ impl PartitionLog {
     /// others in `entries` (blocking).
     pub(crate) fn ensure_active_marker(&mut self, entries: &[Entry]) -> Result<(), LogError> {
         self.load_active_first_crc();
+        // Most segments start with data, and a start need not read those again.
+        if (self.active_marker).is_none_or(|it| it.fingerprint.first_data.is_known()) {
+            self.complete_active_fingerprint();
+        }
         let adopted = self.active_marker.filter(|it| it.base < self.log_end);
         self.active_marker = self.segments.last().and_then(ActiveMarker::of).or(adopted);
         let (mut is_present, mut needs_flush) = (false, false);
@@ -161,11 +180,11 @@ impl PartitionLog {
 
     fn has_replaced_file(
         &self,
-        ActiveMarker { base, crc }: ActiveMarker,
+        ActiveMarker { base, fingerprint }: ActiveMarker,
     ) -> Result<bool, LogError> {
         match self.segment_at(base) {
             Some((_, it)) if it.size > 0 && base >= self.compacted_segments_end() => {
-                FirstBatch::of(it, Fingerprint::of_first_batch(crc)).is_replaced(&self.files)
+                FirstBatch::of(it, fingerprint).is_replaced(&self.files)
             }
             _ => Ok(false),
         }

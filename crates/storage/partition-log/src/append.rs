@@ -244,6 +244,7 @@ impl PartitionLog {
         self.ensure_writer()?;
         self.remove_torn_write()?;
         self.check_active_file(0, now.instant)?;
+        self.complete_active_fingerprint();
         self.producers()?;
         self.epochs().map(drop)
     }

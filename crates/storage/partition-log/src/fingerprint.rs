@@ -5,6 +5,7 @@
 //! batch with data is then included too.
 
 use std::fmt;
+use std::num::ParseIntError;
 use std::str::FromStr;
 use std::sync::Arc;
 
@@ -17,6 +18,8 @@ use crate::files::LogFiles;
 use crate::names::{FileKind, file_name};
 use crate::scan::{BatchScan, HeaderScan};
 
+const UNKNOWN: &str = "unknown";
+
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct Fingerprint {
     pub(crate) first_crc: u32,
@@ -26,7 +29,7 @@ pub(crate) struct Fingerprint {
 /// The first batch with data in a segment that starts with another kind of batch.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum FirstData {
-    /// The segment was not indexed from its start to that batch. It is read once it is sealed.
+    /// The segment was not indexed from its start to that batch, and must be read.
     Unknown,
     /// The segment starts with data, or has no intact data.
     Absent,
@@ -58,10 +61,16 @@ impl FirstData {
 
     /// Forgets the batch unless it starts before `start`. Returns whether a known one is forgotten.
     pub(crate) fn forget_from(&mut self, start: u64) -> bool {
-        match *self {
-            Self::At { position, .. } if u64::from(position) < start => false,
-            _ => std::mem::replace(self, Self::Unknown).is_known(),
+        let is_affected = self.starts_from(start);
+        if is_affected || !self.is_known() {
+            *self = Self::Unknown;
         }
+        is_affected
+    }
+
+    /// Returns whether the batch is known, and is at `start` or later.
+    pub(crate) fn starts_from(self, start: u64) -> bool {
+        matches!(self, Self::At { position, .. } if u64::from(position) >= start)
     }
 
     pub(crate) fn is_known(self) -> bool {
@@ -70,13 +79,6 @@ impl FirstData {
 }
 
 impl Fingerprint {
-    pub(crate) fn of_first_batch(first_crc: u32) -> Self {
-        Self {
-            first_crc,
-            first_data: FirstData::Absent,
-        }
-    }
-
     /// Returns whether the file of the segment `base` has other intact batches (blocking).
     /// Corruption, which includes a misdirected write, is left to the repair.
     pub(crate) fn contradicts(self, files: &LogFiles, base: Offset) -> Result<bool, LogError> {
@@ -165,24 +167,28 @@ impl fmt::Display for Fingerprint {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.first_data {
             FirstData::At { position, crc } => write!(f, "{} {position} {crc}", self.first_crc),
-            _ => self.first_crc.fmt(f),
+            FirstData::Unknown => write!(f, "{} {UNKNOWN}", self.first_crc),
+            FirstData::Absent | FirstData::Awaited => self.first_crc.fmt(f),
         }
     }
 }
 
 impl FromStr for Fingerprint {
-    type Err = ();
+    type Err = ParseIntError;
 
-    fn from_str(text: &str) -> Result<Self, ()> {
-        let fields: Result<Vec<u32>, _> = text.split(' ').map(str::parse).collect();
-        match fields.as_deref() {
-            Ok(&[first_crc]) => Ok(Self::of_first_batch(first_crc)),
-            Ok(&[first_crc, position, crc]) => Ok(Self {
-                first_crc,
-                first_data: FirstData::At { position, crc },
-            }),
-            _ => Err(()),
-        }
+    fn from_str(text: &str) -> Result<Self, ParseIntError> {
+        let (first_crc, first_data) = match Vec::from_iter(text.split(' '))[..] {
+            [first_crc, UNKNOWN] => (first_crc, FirstData::Unknown),
+            [first_crc, position, crc] => {
+                let (position, crc) = (position.parse()?, crc.parse()?);
+                (first_crc, FirstData::At { position, crc })
+            }
+            _ => (text, FirstData::Absent),
+        };
+        Ok(Self {
+            first_crc: first_crc.parse()?,
+            first_data,
+        })
     }
 }
 
@@ -194,15 +200,16 @@ impl LogFiles {
         Some(batch.ok()?.header().crc)
     }
 
-    /// Searches a sealed segment for its first data (blocking).
-    pub(crate) fn read_first_data(&self, base: Offset) -> Result<FirstData, LogError> {
+    /// Searches a segment of `size` bytes for its first data (blocking).
+    pub(crate) fn read_first_data(&self, base: Offset, size: u64) -> Result<FirstData, LogError> {
         let (file, len) = self.open_uncached(base)?;
-        let mut headers = HeaderScan::new(Arc::clone(&file), len);
+        let mut headers = HeaderScan::new(Arc::clone(&file), len.min(size));
         let (mut found, mut position) = (FirstData::Unknown, 0);
         while let Ok(header) = headers.read_at(position, base, base)? {
             found.append(position, &header);
             let end = position + header.size_in_bytes() as u64;
             match found {
+                FirstData::Awaited if end == size => return Ok(found),
                 FirstData::Awaited => position = end,
                 FirstData::At { .. } => {
                     let batch = BatchScan::new(file, position, end).next(base, base)?;

@@ -106,19 +106,29 @@ impl PartitionLog {
         counts.sum()
     }
 
-    /// Completes the fingerprints of the sealed segments that were loaded, truncated or repaired
-    /// before their first data was known (blocking). The next call repeats a read that fails.
+    /// Completes the fingerprints of the sealed segments (blocking).
     pub(crate) fn complete_fingerprints(&mut self) {
-        for index in 0..self.segments.len().saturating_sub(1) {
-            let segment = &self.segments[index];
-            if segment.first_data == FirstData::Unknown
-                && segment.first_crc.is_some()
-                && self.next_corrupt_range(segment.base, 0).is_none()
-                && let Ok(found) = self.files.read_first_data(segment.base)
-                && !self.is_replaced(segment)
-            {
-                self.segments[index].first_data = found;
-            }
+        (0..self.segments.len().saturating_sub(1)).for_each(|it| self.complete_fingerprint(it));
+    }
+
+    /// Completes the active segment's fingerprint, which appends then keep complete (blocking).
+    pub(crate) fn complete_active_fingerprint(&mut self) {
+        if let Some(index) = self.segments.len().checked_sub(1) {
+            self.complete_fingerprint(index);
+        }
+    }
+
+    /// Reads the first data of a segment that was loaded, truncated or repaired before that was
+    /// known. The next call repeats a read that fails.
+    fn complete_fingerprint(&mut self, index: usize) {
+        let segment = &self.segments[index];
+        if segment.first_data == FirstData::Unknown
+            && segment.first_crc.is_some()
+            && self.next_corrupt_range(segment.base, 0).is_none()
+            && let Ok(found) = self.files.read_first_data(segment.base, segment.size)
+            && !self.is_replaced(segment)
+        {
+            self.segments[index].first_data = found;
         }
     }
 
@@ -186,17 +196,19 @@ impl PartitionLog {
         if let Some(missing) = self.missing_fingerprints.get_mut(&base) {
             has_changed |= missing.first_data.forget_from(position);
         }
+        let marker = self.active_marker.filter(|it| it.base == base);
+        has_changed |= marker.is_some_and(|it| it.fingerprint.first_data.starts_from(position));
         if position == 0 {
             let known = [
                 segment.first_crc.replace(crc),
                 (self.missing_fingerprints.remove(&base)).map(|it| it.first_crc),
-                (self.active_marker.filter(|it| it.base == base)).map(|it| it.crc),
+                marker.map(|it| it.fingerprint.first_crc),
             ];
             has_changed |= known.into_iter().flatten().any(|it| it != crc);
         }
         if has_changed {
             self.remove_segment_list()?;
-            self.remove_active_marker_if(|it| it == base)?;
+            self.remove_active_marker_if(|it| it.base == base)?;
             self.retract_first_batches()?;
         }
         Ok(())

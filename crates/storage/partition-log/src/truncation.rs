@@ -5,6 +5,7 @@ use std::ops::ControlFlow;
 use log_state::Producers;
 use types::{Now, Offset, Timestamp};
 
+use crate::active_marker::ActiveMarker;
 use crate::corruption::CorruptRange;
 use crate::deletion::DeletionCause;
 use crate::environment::LogState;
@@ -111,7 +112,7 @@ impl PartitionLog {
     }
 
     fn apply_truncation(&mut self, plan: TruncationPlan) -> Result<(), LogError> {
-        let end = plan.end;
+        let (end, position) = (plan.end, plan.position);
         if !plan.is_rollback {
             self.protect_segments(plan.segment_index..self.segments.len())?;
         }
@@ -120,14 +121,16 @@ impl PartitionLog {
         // miss the divergence.
         self.epochs()?;
         let base = self.segment_base(plan.segment_index);
-        self.move_slot.note_rewrite(base, plan.position);
+        self.move_slot.note_rewrite(base, position);
         self.lower_recovery_point(end)?;
         self.remove_snapshots_from(end.next())?;
         let removes_segments = self.segments.len() > plan.segment_index + 1;
         if removes_segments {
             self.remove_segment_list()?;
         }
-        self.remove_active_marker_if(|it| it > base || plan.position == 0 && it == base)?;
+        let is_outdated = |it: ActiveMarker| it.base > base || it.names_batch_from(base, position);
+        let removes_marker = self.active_marker.is_some_and(is_outdated);
+        self.remove_active_marker_if(is_outdated)?;
         // Remove segments from the end, so that a crash leaves no gap.
         while self.segments.len() > plan.segment_index + 1
             && let Some(segment) = self.segments.pop()
@@ -145,7 +148,7 @@ impl PartitionLog {
         self.assert_invariants();
         self.publish_state(LogState::Open);
         // No file names a batch of an append that has failed.
-        if (removes_segments || plan.position == 0) && !plan.is_rollback {
+        if (removes_segments || removes_marker || position == 0) && !plan.is_rollback {
             self.retract_first_batches()?;
         }
         self.trim_corrupt_ranges()

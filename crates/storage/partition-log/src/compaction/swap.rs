@@ -311,7 +311,7 @@ impl PartitionLog {
         self.protect_segments(indexes.clone())?;
         self.remove_segment_list()?;
         let end = self.segment_base(indexes.end);
-        self.remove_active_marker_if(|it| it < end)?;
+        self.remove_active_marker_if(|it| it.base < end)?;
         // From here on, the superseded records are permanently removed.
         self.cleaned_end = self.cleaned_end.max(state.stats.cleaned_end);
         self.unflushed_swap = true;

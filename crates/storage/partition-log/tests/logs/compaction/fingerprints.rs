@@ -5,7 +5,7 @@ use types::{Offset, ProducerId};
 use super::returned_files::{append_marker, append_transaction};
 use super::{CompactionFixture, OPTIONS, config};
 use crate::support::scrubbing::scrub_log;
-use crate::support::{open_as_kafka, segment_path};
+use crate::support::{Rng, open_as_kafka, segment_path};
 
 /// The size of a transaction marker.
 const MARKER_BYTES: usize = 78;
@@ -140,4 +140,68 @@ fn older_segment_that_is_shorter_is_noticed_while_the_log_is_open() {
     let now = fixture.now;
     fixture.log().isolate_missing_files(now).unwrap();
     assert!(fixture.log().has_older_segment());
+}
+
+/// Returns a log whose only segment has a marker and then `value`. `step` precedes that value.
+fn active_segment_with_marker_first(value: &str, step: &str) -> CompactionFixture {
+    let mut fixture = CompactionFixture::new(config());
+    append_marker(&mut fixture, ProducerId(7), true);
+    match step {
+        "restart" => fixture.restart_clean(),
+        "truncation" => {
+            fixture.append(&[(Some(0), None)]);
+            fixture.restart_clean();
+            let now = fixture.now;
+            fixture.log().truncate_to(Offset(1), now).unwrap();
+        }
+        _ => {}
+    }
+    fixture.append(&[(Some(0), Some(value.into()))]);
+    fixture
+}
+
+#[test]
+fn active_segment_of_another_log_is_noticed_although_it_starts_with_the_same_marker() {
+    for step in ["none", "restart", "truncation", "import", "running"] {
+        let [mut fixture, other] = ["a", "b"].map(|it| active_segment_with_marker_first(it, step));
+        if step == "import" {
+            fixture.close_clean();
+            open_as_kafka(&fixture.disk.disk);
+            fixture.open();
+        }
+        fixture.restart_clean();
+        if step == "running" {
+            set_first_segment(&fixture, first_segment(&other));
+            assert!(fixture.log().segment_check(..).finds_loss().unwrap());
+        } else {
+            fixture.close_clean();
+            set_first_segment(&fixture, first_segment(&other));
+            assert!(fixture.open_corrupt().foreign_segments.is_some(), "{step}");
+        }
+    }
+}
+
+#[test]
+fn data_that_replaces_the_first_of_the_active_segment_is_not_foreign_after_a_crash() {
+    for (is_lost, seed) in (0..8).flat_map(|it| [(false, it), (true, it)]) {
+        let mut fixture = active_segment_with_marker_first("old", "none");
+        fixture.disk.disk.flush_all();
+        if is_lost {
+            (fixture.log, fixture.directory) = (None, None);
+            fixture.disk.disk.crash_machine(&mut Rng::new(seed));
+            set_first_segment(&fixture, first_segment(&fixture)[..MARKER_BYTES].to_vec());
+            fixture.open();
+        } else {
+            let now = fixture.now;
+            fixture.log().truncate_to(Offset(1), now).unwrap();
+        }
+        fixture.append(&[(Some(0), Some("new".into()))]);
+        let written = first_segment(&fixture);
+        (fixture.log, fixture.directory) = (None, None);
+        fixture.disk.disk.crash_machine(&mut Rng::new(seed));
+        set_first_segment(&fixture, written);
+        fixture.open();
+        assert_eq!(fixture.log().log_end_offset(), Offset(2));
+        assert!(!fixture.log().has_lost_files(), "{is_lost} {seed}");
+    }
 }
