@@ -183,8 +183,7 @@ fn time_log_operations(batch: &Batch) -> Result<Vec<Timing>, Failure> {
         samples.push(start.elapsed().as_nanos() as f64 / count as f64);
         std::mem::swap(&mut log, &mut last);
         if log.exists() {
-            log.delete(clock.now().instant)
-                .map_err(|error| error.to_string())?;
+            log.delete(clock.now()).map_err(|error| error.to_string())?;
         }
     }
     let end = last.log_end_offset();

@@ -86,8 +86,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
                 name: "postponed: a log that needs an operator is deleted",
                 edits: &[edit(
                     "broker/replicas/src/partitions/postponed.rs",
-                    "if log.retry != Retry::AfterRestart",
-                    "if MUTATED || log.retry != Retry::AfterRestart",
+                    "_ if log.retry == Retry::AfterRestart",
+                    "_ if !MUTATED && log.retry == Retry::AfterRestart",
                 )],
             },
             Mutant {

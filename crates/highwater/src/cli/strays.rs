@@ -7,9 +7,10 @@ use std::sync::Arc;
 
 use client::FetchedRecord;
 use environment_os::OsDisk;
-use partition_log::{DirectoryKind, LogError, Stray};
+use partition_log::{DirectoryKind, LogError, Stray, read_segments};
 use records::{AppendLimits, Batch, BatchError, Record};
 use serde_json::json;
+use types::Offset;
 
 use super::arguments::{Confirmation, StraysCommand};
 use super::confirm::{self, Prompt};
@@ -67,10 +68,42 @@ fn open(path: &Path) -> Result<Stray, Failure> {
         })
 }
 
-/// Also opens the log of an unknown topic, which keeps its name.
-fn open_for_reading(path: &Path) -> Result<Stray, Failure> {
+/// The segments that `strays read` prints.
+struct Source {
+    topic: Arc<str>,
+    partition: i32,
+    files: Vec<(Offset, PathBuf)>,
+}
+
+/// Also opens the log of an unknown topic, which keeps its name, and a single segment. That may be
+/// a downloaded object, and does not name its partition.
+fn open_for_reading(path: &Path) -> Result<Source, Failure> {
+    if path.is_file() {
+        let name = path.file_name().and_then(|it| it.to_str());
+        let base = name.and_then(|it| it.split(['.', '-']).next()?.parse().ok());
+        let base = base.ok_or_else(|| {
+            Failure::new(
+                failure::USAGE,
+                format!(
+                    "the name of {} does not start with an offset",
+                    path.display()
+                ),
+                "Keep the name of the segment or object, such as 00000000000000000000.log.",
+            )
+        })?;
+        return Ok(Source {
+            topic: Arc::from(""),
+            partition: -1,
+            files: vec![(Offset(base), path.to_owned())],
+        });
+    }
     let log = Stray::open_as(&OsDisk, path, DirectoryKind::Log).map_err(to_failure)?;
-    log.map_or_else(|| open(path), Ok)
+    let stray = log.map_or_else(|| open(path), Ok)?;
+    Ok(Source {
+        topic: Arc::from(stray.name.topic.as_str()),
+        partition: stray.name.partition.0,
+        files: stray.segment_files(&OsDisk).map_err(to_failure)?,
+    })
 }
 
 fn list(directories: &[PathBuf], output: &Output) -> Result<(), Failure> {
@@ -108,14 +141,13 @@ fn decode(batch: &Batch) -> Result<Vec<Record>, BatchError> {
     }
 }
 
-fn read(stray: &Stray, format: &Format) -> Result<(), Failure> {
-    let (topic, partition) = (Arc::from(stray.name.topic.as_str()), stray.name.partition.0);
+fn read(source: &Source, format: &Format) -> Result<(), Failure> {
     let mut out = BufWriter::new(io::stdout().lock());
     let (mut written, mut malformed_bytes) = (Ok(()), 0);
-    let corrupt_bytes = stray.read(&OsDisk, |batch| {
+    let corrupt_bytes = read_segments(&OsDisk, &source.files, |batch| {
         let records = decode(batch).inspect_err(|_| malformed_bytes += batch.bytes().len() as u64);
         written = records.into_iter().flatten().try_for_each(|record| {
-            let topic = Arc::clone(&topic);
+            let (topic, partition) = (Arc::clone(&source.topic), source.partition);
             format.write(
                 &mut out,
                 &FetchedRecord {

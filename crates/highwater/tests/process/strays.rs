@@ -44,6 +44,15 @@ fn only_stray_directories_are_listed_read_and_deleted() {
     );
     assert_eq!(run(&["read"], &stray), (Some(0), "value\n".repeat(3)));
 
+    for (name, code, count) in [("00000000000000000005-id.log", 0, 3), ("download", 2, 0)] {
+        let object = root.path().join(name);
+        fs::write(&object, batches.concat()).unwrap();
+        assert_eq!(
+            run(&["read"], &object),
+            (Some(code), "value\n".repeat(count))
+        );
+    }
+
     batches[1][65] ^= 1;
     fs::write(stray.join(&segment), batches.concat()).unwrap();
     assert_eq!(

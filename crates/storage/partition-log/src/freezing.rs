@@ -55,6 +55,12 @@ impl PartitionLog {
         Ok(self.exists && segment_files(&self.files.sizes_on_disk()?).any(is_unknown))
     }
 
+    /// Returns whether the log is frozen, after it has checked all of its segments (blocking).
+    pub(crate) fn has_unknown_records(&self) -> bool {
+        let check = || self.protect_files(&self.files.sizes_on_disk()?);
+        self.exists && matches!(check(), Err(LogError::Frozen(_)))
+    }
+
     /// Freezes the log if a segment file has records that the log does not know (blocking). `sizes`
     /// lists the files of its directory.
     pub(crate) fn protect_files(&self, sizes: &BTreeMap<String, u64>) -> Result<(), LogError> {

@@ -86,7 +86,9 @@ pub use append::{AppendInfo, LeaderBatch};
 pub use compaction::{CleanableRange, Cleaning, CleaningOptions, CleaningProgress, CleaningStats};
 pub use config::LogConfig;
 pub use deletion::{Deletion, DeletionCause};
-pub use directory::strays::{Disposal, PendingRemoval, Stray, StrayReason, StrayTail, TailCause};
+pub use directory::strays::{
+    Disposal, PendingRemoval, Stray, StrayReason, StrayTail, TailCause, read_segments,
+};
 pub use directory::{
     CheckpointJob, ClusterIdentity, DirectoryExport, DirectoryHandle, EndPosition, LastRun,
     ListedDirectory, LogDirectory, OfflineDirectory, OpenedDirectories, Restart, RunId,

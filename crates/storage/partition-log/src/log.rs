@@ -9,7 +9,7 @@ use std::sync::Arc;
 use codec::Records;
 use environment::File;
 use log_state::{LeaderEpochs, Producers};
-use types::{Instant, LeaderEpoch, Offset, Timestamp, TopicId, TopicPartition};
+use types::{Instant, LeaderEpoch, Now, Offset, Timestamp, TopicId, TopicPartition};
 
 use crate::active_marker::ActiveMarker;
 use crate::compaction::ClaimSlot;
@@ -396,9 +396,14 @@ impl PartitionLog {
 
     /// Renames the directory to `-delete`, so that [`crate::DirectoryHandle::delete_due`] removes
     /// it, even after a restart. Afterwards the log is empty and has no directory.
-    pub fn delete(&mut self, now: Instant) -> Result<(), LogError> {
-        let due = now + self.config.file_delete_delay_ms;
-        self.release_files();
+    ///
+    /// A log with records that an operator has put there becomes a stray instead, because they may
+    /// belong to another topic.
+    pub fn delete(&mut self, now: Now) -> Result<(), LogError> {
+        if self.has_unknown_records() {
+            return self.mark_stray(now.wall);
+        }
+        let due = now.instant + self.config.file_delete_delay_ms;
         let is_emptied = |files: &LogFiles| {
             files
                 .disk()
@@ -415,7 +420,6 @@ impl PartitionLog {
 
     /// Renames the directory to `-stray`. Afterwards the log is empty and has no directory.
     pub fn mark_stray(&mut self, wall: Timestamp) -> Result<(), LogError> {
-        self.release_files();
         if self.exists {
             let id = self.topic_id.unwrap_or(TopicId::ZERO);
             mark_stray(
@@ -437,7 +441,6 @@ impl PartitionLog {
             .file_cache
             .guards
             .unfreeze(&self.path());
-        self.release_files();
         let files = LogFiles::new(
             Arc::clone(&self.files.environment),
             self.files.partition.clone(),

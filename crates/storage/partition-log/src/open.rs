@@ -111,6 +111,17 @@ impl PartitionLog {
         Ok((log, recovery))
     }
 
+    /// Returns whether a log that cannot be opened may have segments of another one. This needs no
+    /// disk space.
+    pub(crate) fn has_foreign_files(&mut self, now: Timestamp) -> Result<bool, LogError> {
+        let Some(listing) = self.clean_up_and_list()? else {
+            return Ok(false);
+        };
+        self.load_segments(&listing.entries, now);
+        self.load_cleaned_marker(&listing.entries)?;
+        Ok(listing.has(CHANGED_FILES_MARKER) || self.has_foreign_segment(&listing)?)
+    }
+
     /// Makes the files match the loaded log, which must end at `end`.
     fn finish_open(
         &mut self,

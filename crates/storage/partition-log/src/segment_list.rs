@@ -122,6 +122,16 @@ impl PartitionLog {
         Ok(foreign)
     }
 
+    /// Returns whether the list or the active marker contradicts a segment. Changes no file.
+    pub(crate) fn has_foreign_segment(
+        &mut self,
+        listing: &DirectoryListing,
+    ) -> Result<bool, LogError> {
+        let mut list = self.read_segment_list(SEGMENT_LIST_FILE)?;
+        Ok(!self.load_first_batches(&mut list)?.is_empty()
+            || self.load_active_marker(&listing.entries, Restart::Unclean)? != ActiveSegment::Own)
+    }
+
     /// Returns the line that names the partition of a list.
     fn list_owner_line(&self) -> String {
         let (topic_id, index) = self.marked_partition();

@@ -85,7 +85,8 @@ fn log_opens_once_some_space_is_freed_although_appends_are_still_rejected() {
 
 #[test]
 fn log_that_needs_an_operator_is_set_aside_when_its_topic_is_deleted() {
-    let properties = "highwater.stray.max.percent=0\n";
+    let properties = "highwater.stray.max.percent=0\nhighwater.stray.retention.ms=1000\n\
+                      log.retention.check.interval.ms=1000\n";
     let fixture = &mut start_ledger(1, setups().next().unwrap(), properties);
     fixture.stop_node(2);
     let path = format!("/data/{TOPIC}-0/{:020}.log", 0);

@@ -75,7 +75,8 @@ fn strays(fixture: &Fixture, member: usize) -> Vec<Stray> {
 pub(crate) fn stray_keys(fixture: &Fixture, member: usize) -> Vec<bytes::Bytes> {
     let mut keys = Vec::new();
     for stray in strays(fixture, member) {
-        let corrupt_bytes = stray.read(&fixture.disk(member), |batch| {
+        let files = stray.segment_files(&fixture.disk(member)).unwrap();
+        let corrupt_bytes = partition_log::read_segments(&fixture.disk(member), &files, |batch| {
             keys.extend(
                 batch
                     .records(1 << 20)

@@ -311,7 +311,7 @@ impl Replicas {
             false => Disposal::DeleteAt(at),
         };
         let failed = hosted.retire(cx.now, &mut cx.effects, |log| match removal {
-            Removal::TopicDeleted => log.delete(cx.now.instant),
+            Removal::TopicDeleted => log.delete(cx.now),
             Removal::Reassigned => {
                 let log = (hosted.directory(), log);
                 self.remove_log(cx.now, log, high_watermark, disposal)

@@ -156,8 +156,11 @@ impl Replicas {
             let removed = (directory.has_log_of(name, key.0)).and_then(|exists| match removal {
                 _ if !exists => Ok(()),
                 // An error that needs an operator may be about another log's segment.
-                Removal::TopicDeleted if log.retry != Retry::AfterRestart => {
-                    directory.delete_unopened_log(name, key.0, at)
+                _ if log.retry == Retry::AfterRestart => {
+                    directory.keep_unopened_log(name, key.0, cx.now.wall)
+                }
+                Removal::TopicDeleted => {
+                    directory.delete_unopened_log(name, key.0, Arc::clone(&settings.log), cx.now)
                 }
                 _ => directory.mark_stray(name, key.0, StrayReason::Unassigned, cx.now.wall),
             });

@@ -25,7 +25,7 @@ pub(crate) enum StraysCommand {
     },
     /// Print the records in a -stray directory, including those of aborted transactions.
     Read {
-        /// The -stray directory.
+        /// The -stray directory, or one segment file, such as a .log object from remote storage.
         path: PathBuf,
         /// Output format for each record, with the placeholders of the consume command.
         #[arg(short, long)]

@@ -2,14 +2,16 @@
 
 use std::sync::Arc;
 
-use types::{Instant, Now, Offset, TopicId, TopicPartition};
+use types::{Now, Offset, Timestamp, TopicId, TopicPartition};
 
 use super::strays::{StrayReason, mark_stray};
 use super::{LogDirectory, Restart, delete_log_directory};
 use crate::config::LogConfig;
 use crate::error::LogError;
 use crate::expectation::ExpectedLog;
+use crate::files::LogFiles;
 use crate::log::{PartitionLog, Recovery};
+use crate::names::CHANGED_FILES_MARKER;
 use crate::owner_marker::{ForeignOwner, other_owner};
 
 impl LogDirectory {
@@ -77,14 +79,34 @@ impl LogDirectory {
         Ok((log, recovery))
     }
 
-    /// Like [`PartitionLog::delete`], for a log that is not open. Its files are removed at `due`.
+    /// Like [`PartitionLog::delete`], for a log that is not open. It also becomes a stray if its
+    /// segments cannot be checked.
     pub fn delete_unopened_log(
         &self,
         partition: &TopicPartition,
         topic_id: TopicId,
-        due: Instant,
+        config: Arc<LogConfig>,
+        now: Now,
     ) -> Result<(), LogError> {
-        delete_log_directory(&self.environment, partition, topic_id, due)
+        let due = now.instant + config.file_delete_delay_ms;
+        let files = LogFiles::new(Arc::clone(&self.environment), partition.clone());
+        let mut log = PartitionLog::without_directory(files, config, Some(topic_id));
+        match log.has_foreign_files(now.wall) {
+            Ok(false) => delete_log_directory(&self.environment, partition, topic_id, due),
+            Ok(true) | Err(_) => self.keep_unopened_log(partition, topic_id, now.wall),
+        }
+    }
+
+    /// Turns a log that is not open into a stray that does not expire with its topic.
+    pub fn keep_unopened_log(
+        &self,
+        partition: &TopicPartition,
+        topic_id: TopicId,
+        wall: Timestamp,
+    ) -> Result<(), LogError> {
+        let files = LogFiles::new(Arc::clone(&self.environment), partition.clone());
+        files.write_atomically(CHANGED_FILES_MARKER, &[])?;
+        self.mark_stray(partition, topic_id, StrayReason::Unassigned, wall)
     }
 
     /// Like [`LogDirectory::open_log`], but for the metadata log. The controller closes this log

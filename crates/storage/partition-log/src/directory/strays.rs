@@ -20,7 +20,7 @@ use fail_stop::Mutex;
 use types::{Offset, Timestamp, TopicId, TopicPartition};
 
 pub(super) use files::STATE_FILE;
-pub use files::{Stray, StrayTail, TailCause};
+pub use files::{Stray, StrayTail, TailCause, read_segments};
 pub(super) use removal::cancel_deletions;
 pub use removal::{Disposal, PendingRemoval};
 
@@ -90,9 +90,8 @@ impl StrayDirectories {
         let mut stray = Stray::load(disk, path.to_owned(), partition)?;
         // The directory may be a former stray that an operator has put back.
         (stray.since, stray.tail) = (Some(wall), None);
-        stray.expires = stray
-            .topic_id
-            .is_some_and(|it| self.state.lock().deleted_topics.contains(&it));
+        let is_deleted = |id| self.state.lock().deleted_topics.contains(&id);
+        stray.expires = stray.topic_id.is_some_and(is_deleted) && !stray.may_be_foreign(disk);
         stray.is_topic_deleted = stray.expires;
         stray.removal = None;
         stray.recovery_point = recovery_point;
@@ -143,7 +142,8 @@ impl StrayDirectories {
         wall: Timestamp,
     ) -> Result<(), LogError> {
         let matches = |it: &Stray| it.topic_id == Some(topic_id) && !it.expires;
-        for mut stray in self.find(disk, matches) {
+        let strays = self.find(disk, matches).into_iter();
+        for mut stray in strays.filter(|it| !it.may_be_foreign(disk)) {
             (stray.expires, stray.is_topic_deleted) = (true, true);
             stray.since.get_or_insert(wall);
             self.store(disk, stray)?;

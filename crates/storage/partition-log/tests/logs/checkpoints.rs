@@ -93,7 +93,7 @@ fn truncation_lowers_offset_written_by_concurrent_checkpoint() {
 #[test]
 fn delayed_checkpoint_omits_deleted_log() {
     let (mut fixture, checkpoint) = with_pending_checkpoint();
-    let now = fixture.now.instant;
+    let now = fixture.now;
     fixture.log().delete(now).unwrap();
     fill_with_pairs(&mut fixture, 1);
     run_checkpoint(&checkpoint);

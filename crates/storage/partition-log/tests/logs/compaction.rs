@@ -532,7 +532,7 @@ fn concurrent_log_change_is_not_overwritten_by_cleaning() {
             fixture.log().set_config(Arc::new(config));
         },
         |fixture| {
-            let now = fixture.now.instant;
+            let now = fixture.now;
             fixture.log().delete(now).unwrap();
         },
     ];

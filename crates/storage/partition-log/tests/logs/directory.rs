@@ -48,7 +48,7 @@ fn log_recreated_after_deletion_starts_empty() {
     fixture.log().advance_log_start(Offset(30), now).unwrap();
     fixture.flush();
     fixture.directory().write_checkpoints().unwrap();
-    fixture.log().delete(now.instant).unwrap();
+    fixture.log().delete(now).unwrap();
     assert!(!fixture.log().exists());
     assert_eq!(fixture.log().log_end_offset(), Offset(0));
     assert_eq!(
@@ -177,11 +177,11 @@ fn rollback_keeps_deleted_log_but_not_source_of_move() {
     for is_moved in [false, true] {
         let mut fixture = Fixture::new(small_config());
         fill(&mut fixture, 2);
-        let (now, handle) = (fixture.now.instant, fixture.directory().handle());
+        let (now, handle) = (fixture.now, fixture.directory().handle());
         let log = fixture.log();
         match is_moved {
             true => handle
-                .delete_obsolete_log(log.topic_id().unwrap(), log.partition(), now)
+                .delete_obsolete_log(log.topic_id().unwrap(), log.partition(), now.instant)
                 .unwrap(),
             false => log.delete(now).unwrap(),
         }

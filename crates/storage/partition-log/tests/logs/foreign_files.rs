@@ -11,7 +11,7 @@ use crate::support::{
 };
 
 /// Returns a log like [`flushed_log`], with other values of `len` bytes.
-fn other_log(len: usize) -> Fixture {
+pub(crate) fn other_log(len: usize) -> Fixture {
     let mut fixture = Fixture::new(small_config());
     for number in 0..40 {
         let value = format!("{number}-{}", "y".repeat(len));
@@ -20,12 +20,12 @@ fn other_log(len: usize) -> Fixture {
     fixture
 }
 
-fn copy_segment(from: &Fixture, to: &Fixture, base: i64) {
+pub(crate) fn copy_segment(from: &Fixture, to: &Fixture, base: i64) {
     let path = segment_path(base, "log");
     to.disk.set_content(&path, from.disk.content(&path));
 }
 
-fn open_with_strays(fixture: &mut Fixture) -> Result<(), LogError> {
+pub(crate) fn open_with_strays(fixture: &mut Fixture) -> Result<(), LogError> {
     let directory = fixture.open_directory();
     let expected = ExpectedLog {
         stray_percent_max: 10,

@@ -167,12 +167,16 @@ fn last_segment_is_lost_although_no_checkpoint_has_its_records() {
 fn recreated_log_ignores_checkpoints_of_deleted_log() {
     let mut fixture = flushed_log(40);
     fixture.directory().write_checkpoints().unwrap();
-    let now = fixture.now.instant;
+    let now = fixture.now;
     fixture.log().delete(now).unwrap();
     fixture.crash_process();
     fixture.open();
     assert_eq!(fixture.recovery.missing_offsets, None);
-    fixture.directory().handle().delete_due(now).unwrap();
+    fixture
+        .directory()
+        .handle()
+        .delete_due(now.instant)
+        .unwrap();
     fixture.restart_clean();
     assert_eq!(fixture.recovery.missing_offsets, None);
 }

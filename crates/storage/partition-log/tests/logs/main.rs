@@ -9,6 +9,7 @@ mod checkpoints;
 mod compaction;
 mod copied;
 mod corrupt_epochs;
+mod deleted_topics;
 mod derived_state;
 mod directory;
 mod failed_rollbacks;

@@ -335,7 +335,7 @@ fn directory_without_files_is_not_a_log() {
     fixture.disk.create_dir_all(&log_path()).unwrap();
     fixture.open();
     assert!(!fixture.log().exists());
-    let now = fixture.now.instant;
+    let now = fixture.now;
     fixture.log().delete(now).unwrap();
     assert!(!fixture.disk.exists(&log_path()));
 }

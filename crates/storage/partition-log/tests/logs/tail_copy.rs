@@ -59,7 +59,8 @@ fn tail_is_copied_once_from_its_first_batch() {
         assert_eq!(set_aside(&mut fixture, offset, false), path);
         let mut bases = Vec::new();
         for stray in list(&fixture) {
-            let read = stray.read(&fixture.disk, |batch| {
+            let files = stray.segment_files(&fixture.disk).unwrap();
+            let read = partition_log::read_segments(&fixture.disk, &files, |batch| {
                 bases.push(batch.header().base_offset.0);
                 ControlFlow::Continue(())
             });

@@ -323,7 +323,7 @@ fn log_recreated_on_full_disk_inherits_no_checkpoint() {
     for space in 0..20 {
         let mut fixture = checkpointed_log();
         let now = fixture.now;
-        fixture.log().delete(now.instant).unwrap();
+        fixture.log().delete(now).unwrap();
         fixture.disk.limit_space(Some(space));
         assert!(fixture.try_append(0, &["refused"]).is_err());
         fixture.disk.limit_space(None);

@@ -12,7 +12,8 @@ use super::PendingRemoval;
 use crate::directory::read_if_present;
 use crate::error::{IoContext, LogError, allow_shortage};
 use crate::names::{
-    DirectoryKind, FileKind, PARTITION_METADATA, file_path, parse_directory_name, parse_file_name,
+    CHANGED_FILES_MARKER, DirectoryKind, FileKind, PARTITION_METADATA, file_path,
+    parse_directory_name, parse_file_name,
 };
 use crate::owner_marker::other_owner;
 use crate::scan::BatchScan;
@@ -140,6 +141,15 @@ impl Stray {
         })
     }
 
+    /// Returns whether an operator may have put these records into their log, so that the deletion
+    /// of its topic says nothing about them.
+    pub(super) fn may_be_foreign(&self, disk: &dyn Disk) -> bool {
+        match &self.tail {
+            Some(tail) => tail.cause == TailCause::Precaution,
+            None => disk.exists(&self.path.join(CHANGED_FILES_MARKER)),
+        }
+    }
+
     /// Creates `directory` with this stray's topic ID and state (blocking).
     pub(crate) fn create_at(&self, disk: &dyn Disk, directory: &Path) -> Result<(), LogError> {
         let creating = || format!("creating {}", directory.display());
@@ -242,40 +252,48 @@ impl Stray {
         Ok(self.segments(disk)?.iter().map(|(_, size)| size).sum())
     }
 
-    /// Calls `visit` for each valid batch, until it breaks. Returns the number of corrupt bytes
-    /// that were skipped.
-    pub fn read(
-        &self,
-        disk: &dyn Disk,
-        mut visit: impl FnMut(&Batch) -> ControlFlow<()>,
-    ) -> Result<u64, LogError> {
-        let mut corrupt_bytes = 0;
-        for (base, size) in self.segments(disk)? {
-            let path = file_path(&self.path, base, FileKind::Log);
-            let file = disk.open(&path, OpenMode::Read);
-            let file = file.context(|| format!("opening {}", path.display()))?;
-            let mut scan = BatchScan::new(file, 0, size);
-            while let Some(next) = scan.next(base, base)? {
-                match next {
-                    Ok(batch) if visit(&batch).is_break() => return Ok(corrupt_bytes),
-                    Ok(_) => {}
-                    Err(invalid) => {
-                        scan.seek(invalid.position);
-                        let valid = scan.find_next_valid(base, base)?;
-                        let valid = valid.filter(|it| *it > invalid.position).unwrap_or(size);
-                        corrupt_bytes += valid - invalid.position;
-                        scan.seek(valid);
-                    }
-                }
-            }
-        }
-        Ok(corrupt_bytes)
+    /// Returns the base offsets and paths of the segments, in order.
+    pub fn segment_files(&self, disk: &dyn Disk) -> Result<Vec<(Offset, PathBuf)>, LogError> {
+        let segments = self.segments(disk)?.into_iter();
+        Ok(segments
+            .map(|(base, _)| (base, file_path(&self.path, base, FileKind::Log)))
+            .collect())
     }
 
     pub fn delete(&self, disk: &dyn Disk) -> Result<(), LogError> {
         disk.remove_dir_all(&self.path)
             .context(|| format!("removing {}", self.path.display()))
     }
+}
+
+/// Calls `visit` for each valid batch in the segment `files`, until it breaks. Returns the number
+/// of corrupt bytes that were skipped.
+pub fn read_segments(
+    disk: &dyn Disk,
+    files: &[(Offset, PathBuf)],
+    mut visit: impl FnMut(&Batch) -> ControlFlow<()>,
+) -> Result<u64, LogError> {
+    let mut corrupt_bytes = 0;
+    for &(base, ref path) in files {
+        let opening = || format!("opening {}", path.display());
+        let file = disk.open(path, OpenMode::Read).context(opening)?;
+        let size = file.len().context(opening)?;
+        let mut scan = BatchScan::new(file, 0, size);
+        while let Some(next) = scan.next(base, base)? {
+            match next {
+                Ok(batch) if visit(&batch).is_break() => return Ok(corrupt_bytes),
+                Ok(_) => {}
+                Err(invalid) => {
+                    scan.seek(invalid.position);
+                    let valid = scan.find_next_valid(base, base)?;
+                    let valid = valid.filter(|it| *it > invalid.position).unwrap_or(size);
+                    corrupt_bytes += valid - invalid.position;
+                    scan.seek(valid);
+                }
+            }
+        }
+    }
+    Ok(corrupt_bytes)
 }
 
 fn parse_offset(state: &str, key: &str) -> Option<Offset> {

@@ -136,7 +136,6 @@ impl LogDirectory {
 impl PartitionLog {
     /// Deletes the log of a removed replica that has no records. Afterwards it has no directory.
     pub fn delete_empty(&mut self) -> Result<(), LogError> {
-        self.release_files();
         if self.exists {
             delete_partition_directory(
                 &self.files.environment,

@@ -89,7 +89,7 @@ fn segments_are_kept_if_cleaned_file_is_missing_or_truncated() {
 fn stale_cleaning_does_not_mark_replaced_log_as_clean() {
     let replacements: [fn(&mut CompactionFixture); 2] = [
         |fixture| {
-            let now = fixture.now.instant;
+            let now = fixture.now;
             fixture.log().delete(now).unwrap();
         },
         |fixture| {

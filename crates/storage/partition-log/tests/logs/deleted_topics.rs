@@ -1,0 +1,47 @@
+//! The deletion of a topic spares the records that an operator has put into its logs.
+
+use types::{Timestamp, TopicId};
+
+use crate::foreign_files::{copy_segment, open_with_strays, other_log};
+use crate::support::scrubbing::flushed_log;
+use crate::support::{Fixture, partition};
+
+const TOPIC: TopicId = TopicId::from_u128(4711);
+
+/// Lets all strays of the topic expire, and returns the number of those that remain.
+fn count_kept_strays(fixture: &Fixture) -> usize {
+    let directory = fixture.directory();
+    (directory.mark_strays_removed(TOPIC, fixture.now.wall)).unwrap();
+    directory.delete_strays(Timestamp(i64::MAX), 0).unwrap();
+    directory.handle().strays(|_| true).len()
+}
+
+#[test]
+fn deletion_keeps_a_log_only_if_it_has_a_foreign_segment() {
+    for state in ["open", "set aside", "not open"] {
+        for is_foreign in [false, true] {
+            let fixture = &mut flushed_log(40);
+            if state != "open" {
+                fixture.close_clean();
+            }
+            if is_foreign {
+                copy_segment(&other_log(60), fixture, 0);
+            }
+            match state {
+                "set aside" => open_with_strays(fixture).unwrap(),
+                "not open" => fixture.directory = Some(fixture.open_directory()),
+                _ => {}
+            }
+            let (config, now) = (fixture.config.clone(), fixture.now);
+            fixture.directory().handle().note_deleted_topic(TOPIC);
+            match &mut fixture.log {
+                Some(log) => log.delete(now),
+                None => (fixture.directory()).delete_unopened_log(&partition(), TOPIC, config, now),
+            }
+            .unwrap();
+            assert!(!fixture.directory().has_log(&partition()), "{state}");
+            let expected = usize::from(is_foreign);
+            assert_eq!(count_kept_strays(fixture), expected, "{state}");
+        }
+    }
+}
