@@ -32,6 +32,8 @@ pub struct LogSummary {
     pub key: ReplicaKey,
     pub history: EpochHistory,
     pub may_vote: bool,
+    /// Whether the log was prepared for a migration, and lacks the copy of ZooKeeper's data.
+    pub awaits_migration: bool,
 }
 
 #[derive(Debug, thiserror::Error)]
@@ -95,6 +97,7 @@ pub fn inspect_metadata_log(
         last_written_at: log.last_written_at(),
         voters: log.voters(),
         may_vote: log.may_vote(),
+        awaits_migration: log.awaits_migration(),
         key: log.voting_key(node_id, opened.directory.id()),
         history: log.history().clone(),
         cluster_id: opened.cluster_id,

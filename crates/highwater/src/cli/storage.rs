@@ -86,6 +86,8 @@ fn format(command: &FormatCommand, output: &Output) -> Result<(), Failure> {
 
 fn rejoin(file: &Path, sources: SettingSources, output: &Output) -> Result<(), Failure> {
     let config = server::read_node_config(file, sources)?;
+    // This also declares a restore of the node's partitions.
+    crate::cli::cluster::history::check_restored_directories(&config)?;
     let changed = node::rejoin_quorum(&config, &offline_environment(Arc::new(OsDisk)));
     let changed = changed.map_err(|error| {
         let (code, remedy) = match error {

@@ -17,6 +17,13 @@ pub(crate) fn open(config: &ObjectStoreConfig) -> Result<OsStore, String> {
     OsStore::open(config, &|name| std::env::var(name).ok())
 }
 
+/// Returns whether the store is known to lack the marks of every cluster.
+pub(crate) fn is_unmarked(store: &OsStore) -> bool {
+    let directory = remote_format::claims::PREFIX.to_owned();
+    let listed = store.call(StoreRequest::List { directory }, PROBE_TIMEOUT);
+    listed == Ok(StoreResponse::Objects(Vec::new()))
+}
+
 /// Writes, reads, lists and deletes a small object. Returns a diagnosis of the first failure.
 pub(crate) fn probe(config: &ObjectStoreConfig, store: &OsStore) -> Result<(), String> {
     let mut random = [0; 8];

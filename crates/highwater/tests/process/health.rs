@@ -194,6 +194,9 @@ fn declared_restore_is_reported_until_it_is_accepted() {
     let older_marker = data.path().join("orders-0/active.0.1.deleted");
     fs::write(&older_marker, "").unwrap();
     assert!(!declare(&[]), "the backup was copied over newer files");
+    let mut rejoin = nodes::highwater();
+    let rejoined = rejoin.args(["storage", "rejoin", "-c"]).arg(&file).output();
+    assert!(String::from_utf8_lossy(&rejoined.unwrap().stderr).contains("copied over"));
     fs::remove_file(older_marker).unwrap();
     assert!(declare(&[]));
 

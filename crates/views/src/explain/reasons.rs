@@ -567,9 +567,14 @@ fn unclean_election_advice(facts: &PartitionSnapshot, chosen: &Candidate) -> Str
         }
         Some(_) | None => "--accept-loss".to_owned(),
     };
+    let uploaded = match (facts.is_tiered, facts.unclean_enabled) {
+        (false, _) => "",
+        (true, false) => ", unless it is in remote storage",
+        (true, true) => ", even if it is in remote storage (unclean.leader.election.enable=true)",
+    };
     format!(
         "If none that has everything ever returns: `highwater cluster elect-leaders {} --type \
-         unclean {option}`. Broker {} leads then, and what it lacks is gone.",
+         unclean {option}`. Broker {} leads then, and what it lacks is gone{uploaded}.",
         facts.partition, chosen.broker
     )
 }

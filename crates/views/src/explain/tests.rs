@@ -154,6 +154,19 @@ fn leaderless_partition_reports_known_and_unknown_loss() {
 }
 
 #[test]
+fn advice_says_whether_an_unclean_election_keeps_uploaded_records() {
+    let mut facts = snapshot_with_logs(-1, &[], [Some(log(&[5])), None, None]);
+    (facts.state.eligible, facts.is_tiered) = (vec![2], true);
+    assert!(explain(&facts).advice[1].contains("unless it is in remote storage"));
+    facts.unclean_enabled = true;
+    let advice = explain(&facts).advice.concat();
+    assert!(
+        advice.contains("even if it is in remote storage"),
+        "{advice}"
+    );
+}
+
+#[test]
 fn last_known_leader_is_first_candidate_after_unclean_shutdown() {
     let mut facts = snapshot_with_logs(-1, &[], [Some(log(&[5])), Some(log(&[5, 5])), None]);
     facts.state.last_known_eligible = vec![2];

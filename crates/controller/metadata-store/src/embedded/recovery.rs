@@ -93,6 +93,12 @@ impl StoppedLog {
         self.may_vote
     }
 
+    /// Returns whether the log was prepared for a migration, and lacks ZooKeeper's metadata.
+    #[must_use]
+    pub fn awaits_migration(&self) -> bool {
+        self.image.migration_state() == metadata::MigrationState::Prepared
+    }
+
     /// Returns the highest epoch that the controller has seen.
     #[must_use]
     pub fn epoch(&self) -> LeaderEpoch {

@@ -117,7 +117,8 @@ impl Zookeeper {
                     "it is {}, but this node has seen {highest_seen}: ZooKeeper was restored from \
                      an older backup, without later changes of the cluster. To continue without \
                      those changes, run `highwater cluster declare-restore FILE --zookeeper-only` \
-                     with this node's properties file",
+                     with this node's properties file. Do not do that if the cluster has migrated \
+                     to a quorum: restore ZooKeeper's current data instead",
                     stored.0
                 )),
             }

@@ -37,8 +37,7 @@ pub(crate) fn declare_restore(
     if command.zookeeper_only {
         return continue_with_zookeeper(&config, output);
     }
-    reject_nested_backups(&config)?;
-    reject_merged_backups(&config)?;
+    check_restored_directories(&config)?;
     if !config.roles.broker {
         let text = "a controller needs no declaration: run the command on every broker";
         return output.print_result(text, &json!({"directories": []}));
@@ -72,6 +71,12 @@ pub(crate) fn declare_restore(
     let paths = Vec::from_iter(changed.iter().map(|it| it.display().to_string()));
     let text = format!("declared the restore in {}", paths.join(", "));
     output.print_result(&text, &json!({"directories": paths}))
+}
+
+/// Fails if a backup has not replaced the contents of its log directory.
+pub(crate) fn check_restored_directories(config: &BrokerConfig) -> Result<(), Failure> {
+    reject_nested_backups(config)?;
+    reject_merged_backups(config)
 }
 
 /// Fails if a backup was copied into a log directory instead of replacing it.

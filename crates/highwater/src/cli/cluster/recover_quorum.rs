@@ -16,6 +16,10 @@ use crate::cli::{Failure, failure, humanize, server};
 use crate::server::wiring::offline_environment;
 
 const COLUMNS: [&str; 5] = ["node", "epoch", "end_offset", "last_record", "path"];
+const MIGRATION_WARNING: &str = "\
+    This log lacks the metadata that a migration copies from ZooKeeper. If the\n\
+    cluster has migrated, it can only return to ZooKeeper, and loses all\n\
+    metadata changes since the migration.\n\n";
 
 #[derive(Debug)]
 struct Survivor {
@@ -61,6 +65,7 @@ pub(crate) fn run(command: &RecoverQuorumCommand, output: &Output) -> Result<(),
         let logs = output::rows_to_objects(&COLUMNS, rows);
         return output.print_json(&json!({
             "logs": logs, "voter": best.id.0, "lost_voters": lost, "dry_run": command.dry_run,
+            "awaits_migration": best.log.awaits_migration,
         }));
     }
     let table = output::format_table(&COLUMNS, &rows);
@@ -197,8 +202,12 @@ fn describe(best: &Survivor, lost: &[i32], dry_run: bool) -> String {
         [] => "any other controller".to_owned(),
         ids => humanize::nodes("controller", ids),
     };
+    let warning = match best.log.awaits_migration {
+        true => MIGRATION_WARNING,
+        false => "",
+    };
     format!(
-        "Node {id} has the most complete log and {verb} the only voter.\n\n\
+        "Node {id} has the most complete log and {verb} the only voter.\n\n{warning}\
          Metadata changes from offset {end} on, if there were any, are lost:\n\
          - New topics and partitions are unknown, and deleted ones return empty.\n\
          - Settings, ACLs, users and quotas have their earlier values.\n\

@@ -119,10 +119,18 @@ impl Report {
     }
 
     fn check_store(&mut self, config: &ObjectStoreConfig) {
-        match object_store::open(config) {
-            Ok(store) => self.store = Some((config.url(), object_store::probe(config, &store))),
-            Err(error) => self.errors.push(error),
+        let store = match object_store::open(config) {
+            Ok(store) => store,
+            Err(error) => return self.errors.push(error),
+        };
+        let (url, probed) = (config.url(), object_store::probe(config, &store));
+        if probed.is_ok() && object_store::is_unmarked(&store) {
+            self.warnings.push(format!(
+                "no Highwater cluster has marked {url} yet. If this cluster already uploads \
+                 segments, the URL is wrong or the volume is not mounted"
+            ));
         }
+        self.store = Some((url, probed));
     }
 
     fn store_error(&self) -> Option<&String> {
@@ -250,6 +258,22 @@ mod tests {
         assert!(text.contains("ssl.provider has no effect: "), "{text}");
         assert!(text.contains("Highwater would start with "), "{text}");
         assert!(!dir.path().join("data").exists());
+    }
+
+    #[test]
+    fn store_without_marks_causes_warning() {
+        let store = tempfile::tempdir().expect("a directory");
+        let text = format!(
+            "node.id=1\nlisteners=PLAINTEXT://127.0.0.1:0\nlog.dirs=DIR\n\
+             remote.log.storage.system.enable=true\nhighwater.remote.url=file://{}",
+            store.path().display()
+        );
+        let has_warning = || check_text(&text).0.as_text().contains("has marked");
+        assert!(has_warning());
+        let claims = store.path().join(".highwater/cluster/0");
+        std::fs::create_dir_all(&claims).expect("created");
+        std::fs::write(claims.join("claim"), "").expect("written");
+        assert!(!has_warning());
     }
 
     #[test]

@@ -74,6 +74,8 @@ fn producer_ids_do_not_repeat_after_a_rollback_from_a_controller_without_the_cop
     // The recovery breaks the migration's invariants.
     fixture.set_invariant(Duration::from_secs(1), |_| {});
     let (config, environment) = offline_node(fixture, survivor, &controller_properties(survivor));
+    let log = node::inspect_metadata_log(&config.metadata_log_dir, config.node_id, &environment);
+    assert!(log.expect("a log").awaits_migration);
     node::make_sole_voter(&config, &environment, LeaderEpoch(9)).expect("recovered");
     fixture.start_node(survivor);
     reach(
