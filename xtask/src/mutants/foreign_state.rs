@@ -428,8 +428,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "foreign state: a compacted segment contradicts the active marker",
             edits: &[edit(
                 "storage/partition-log/src/compaction/swap.rs",
-                "|it| it < end)",
-                "|it| it < end && !MUTATED)",
+                "|it| it.base < end)",
+                "|it| it.base < end && !MUTATED)",
             )],
         }],
         test("logs", "quiet_log_is_cleaned"),

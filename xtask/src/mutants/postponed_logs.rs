@@ -32,8 +32,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "postponed: a log that cannot be opened is not deleted",
             edits: &[edit(
                 "broker/replicas/src/partitions/postponed.rs",
-                "_ if !exists",
-                "_ if MUTATED || !exists",
+                "if !exists",
+                "if MUTATED || !exists",
             )],
         }],
         test("clusters", "is_deleted_with_its_topic"),
@@ -86,8 +86,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
                 name: "postponed: a log that needs an operator is deleted",
                 edits: &[edit(
                     "broker/replicas/src/partitions/postponed.rs",
-                    "_ if log.retry == Retry::AfterRestart",
-                    "_ if !MUTATED && log.retry == Retry::AfterRestart",
+                    "&& !may_be_foreign",
+                    "&& (MUTATED || !may_be_foreign)",
                 )],
             },
             Mutant {

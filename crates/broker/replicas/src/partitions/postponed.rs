@@ -150,19 +150,19 @@ impl Replicas {
         };
         let (image, name) = (self.shared.image.load(), &log.name);
         let settings = self.shared.partition_settings(&image, name.topic.as_str());
-        let at = cx.now.instant + settings.log.file_delete_delay_ms;
+        let (topic, config, wall) = (key.0, Arc::clone(&settings.log), cx.now.wall);
+        let at = cx.now.instant + config.file_delete_delay_ms;
         if let Some(Some(directory)) = self.directories.lock().get(log.directory) {
             directory.forget_expected_end(name);
-            let removed = (directory.has_log_of(name, key.0)).and_then(|exists| match removal {
-                _ if !exists => Ok(()),
-                // An error that needs an operator may be about another log's segment.
-                _ if log.retry == Retry::AfterRestart => {
-                    directory.keep_unopened_log(name, key.0, cx.now.wall)
+            let removed = directory.has_log_of(name, topic).and_then(|exists| {
+                if !exists {
+                    return Ok(());
                 }
-                Removal::TopicDeleted => {
-                    directory.delete_unopened_log(name, key.0, Arc::clone(&settings.log), cx.now)
+                let may_be_foreign = directory.protect_unopened_log(name, topic, config, wall)?;
+                match removal == Removal::TopicDeleted && !may_be_foreign {
+                    true => directory.delete_unopened_log(name, topic, at),
+                    false => directory.mark_stray(name, topic, StrayReason::Unassigned, wall),
                 }
-                _ => directory.mark_stray(name, key.0, StrayReason::Unassigned, cx.now.wall),
             });
             if let Err(error) = removed {
                 tracing::error!(partition = %name, %error, "cannot delete the log of a partition");

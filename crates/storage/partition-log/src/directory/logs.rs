@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use types::{Now, Offset, Timestamp, TopicId, TopicPartition};
+use types::{Instant, Now, Offset, Timestamp, TopicId, TopicPartition};
 
 use super::strays::{StrayReason, mark_stray};
 use super::{LogDirectory, Restart, delete_log_directory};
@@ -79,34 +79,32 @@ impl LogDirectory {
         Ok((log, recovery))
     }
 
-    /// Like [`PartitionLog::delete`], for a log that is not open. It also becomes a stray if its
-    /// segments cannot be checked.
-    pub fn delete_unopened_log(
+    /// Returns whether a log that is not open has segments of another one, or cannot be checked for
+    /// them. Marks such a log, so that it does not expire as a stray (blocking).
+    pub fn protect_unopened_log(
         &self,
         partition: &TopicPartition,
         topic_id: TopicId,
         config: Arc<LogConfig>,
-        now: Now,
-    ) -> Result<(), LogError> {
-        let due = now.instant + config.file_delete_delay_ms;
+        wall: Timestamp,
+    ) -> Result<bool, LogError> {
         let files = LogFiles::new(Arc::clone(&self.environment), partition.clone());
         let mut log = PartitionLog::without_directory(files, config, Some(topic_id));
-        match log.has_foreign_files(now.wall) {
-            Ok(false) => delete_log_directory(&self.environment, partition, topic_id, due),
-            Ok(true) | Err(_) => self.keep_unopened_log(partition, topic_id, now.wall),
+        let may_be_foreign = log.has_foreign_files(wall).unwrap_or(true);
+        if may_be_foreign {
+            log.files.write_atomically(CHANGED_FILES_MARKER, &[])?;
         }
+        Ok(may_be_foreign)
     }
 
-    /// Turns a log that is not open into a stray that does not expire with its topic.
-    pub fn keep_unopened_log(
+    /// Like [`PartitionLog::delete`], for a log that is not open. Its files are removed at `due`.
+    pub fn delete_unopened_log(
         &self,
         partition: &TopicPartition,
         topic_id: TopicId,
-        wall: Timestamp,
+        due: Instant,
     ) -> Result<(), LogError> {
-        let files = LogFiles::new(Arc::clone(&self.environment), partition.clone());
-        files.write_atomically(CHANGED_FILES_MARKER, &[])?;
-        self.mark_stray(partition, topic_id, StrayReason::Unassigned, wall)
+        delete_log_directory(&self.environment, partition, topic_id, due)
     }
 
     /// Like [`LogDirectory::open_log`], but for the metadata log. The controller closes this log

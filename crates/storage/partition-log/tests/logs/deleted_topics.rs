@@ -1,5 +1,6 @@
 //! The deletion of a topic spares the records that an operator has put into its logs.
 
+use partition_log::StrayReason;
 use types::{Timestamp, TopicId};
 
 use crate::foreign_files::{copy_segment, open_with_strays, other_log};
@@ -14,6 +15,16 @@ fn count_kept_strays(fixture: &Fixture) -> usize {
     (directory.mark_strays_removed(TOPIC, fixture.now.wall)).unwrap();
     directory.delete_strays(Timestamp(i64::MAX), 0).unwrap();
     directory.handle().strays(|_| true).len()
+}
+
+fn remove_unopened_log(fixture: &Fixture) {
+    let (directory, name, now) = (fixture.directory(), &partition(), fixture.now);
+    let is_kept = directory.protect_unopened_log(name, TOPIC, fixture.config.clone(), now.wall);
+    match is_kept.unwrap() {
+        true => directory.mark_stray(name, TOPIC, StrayReason::Unassigned, now.wall),
+        false => directory.delete_unopened_log(name, TOPIC, now.instant),
+    }
+    .unwrap();
 }
 
 #[test]
@@ -32,13 +43,12 @@ fn deletion_keeps_a_log_only_if_it_has_a_foreign_segment() {
                 "not open" => fixture.directory = Some(fixture.open_directory()),
                 _ => {}
             }
-            let (config, now) = (fixture.config.clone(), fixture.now);
+            let now = fixture.now;
             fixture.directory().handle().note_deleted_topic(TOPIC);
             match &mut fixture.log {
-                Some(log) => log.delete(now),
-                None => (fixture.directory()).delete_unopened_log(&partition(), TOPIC, config, now),
+                Some(log) => log.delete(now).unwrap(),
+                None => remove_unopened_log(fixture),
             }
-            .unwrap();
             assert!(!fixture.directory().has_log(&partition()), "{state}");
             let expected = usize::from(is_foreign);
             assert_eq!(count_kept_strays(fixture), expected, "{state}");

@@ -195,8 +195,8 @@ fn data_that_replaces_the_first_of_the_active_segment_is_not_foreign_after_a_cra
             let now = fixture.now;
             fixture.log().truncate_to(Offset(1), now).unwrap();
         }
-        fixture.append(&[(Some(0), Some("new".into()))]);
-        let written = first_segment(&fixture);
+        // The next append reaches the disk, but its marker does not.
+        let written = first_segment(&active_segment_with_marker_first("new", "none"));
         (fixture.log, fixture.directory) = (None, None);
         fixture.disk.disk.crash_machine(&mut Rng::new(seed));
         set_first_segment(&fixture, written);
