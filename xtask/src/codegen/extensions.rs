@@ -2,15 +2,20 @@
 
 use super::Files;
 
-/// The fields that are added to each request, and the text that follows them. Tags start at "HW" in
+/// The fields that are added to each message, and the text that follows them. Tags start at "HW" in
 /// ASCII, far above those that Kafka assigns.
-const REQUEST_FIELDS: [(&str, &str, &str); 10] = [
+const FIELDS: [(&str, &str, &str); 11] = [
     (
         "alter_partition",
         "  WaitsForElr bool 0+ tag=18519@0+\n",
         END_OF_REQUEST,
     ),
     ("broker_heartbeat", HEARTBEAT_FIELDS, END_OF_REQUEST),
+    (
+        "broker_heartbeat",
+        "  ClockLeadMs int64 0+ tag=18519@0+\n",
+        "  ShouldShutDown ",
+    ),
     ("broker_registration", REGISTRATION_FIELDS, END_OF_REQUEST),
     (
         "create_topics",
@@ -83,6 +88,7 @@ const HEARTBEAT_FIELDS: &str = "  LogEnds []LogEnd 0+ tag=18519@0+
     StartOffset int64 0+
     Timestamp int64 0+
   RunProgress int32 0+ tag=18532@0+ default=-1
+  ClockMs int64 0+ tag=18533@0+ default=-1
 ";
 
 const REGISTRATION_FIELDS: &str = "  HistoryStamp string 0+ tag=18519@0+
@@ -129,7 +135,7 @@ fn add_quorum_fields(schemas: &mut Files) -> Result<(), String> {
 
 /// Adds the fields to schemas that were read from Kafka's jars.
 pub(super) fn add(schemas: &mut Files) -> Result<(), String> {
-    for (api, fields, next) in REQUEST_FIELDS {
+    for (api, fields, next) in FIELDS {
         let path = format!("crates/formats/protocol/schemas/messages/{api}.schema");
         let missing = || format!("Kafka's jars have no request and response for {path}");
         let text = schemas.get_mut(&path).ok_or_else(missing)?;

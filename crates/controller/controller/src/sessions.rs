@@ -35,6 +35,8 @@ pub(crate) struct Session {
     yields_to_elr: bool,
     /// `min.insync.replicas` in the broker's properties file.
     static_min_isr: Option<i32>,
+    /// How far the broker's clock is ahead of this controller's.
+    clock_offset_ms: Option<i64>,
     /// The heartbeat interval that the broker reported, or else the measured one. Zero if unknown.
     interval: Duration,
     /// Whether the last heartbeat arrived after the session had expired.
@@ -74,6 +76,7 @@ impl Session {
             metadata_stalled_since: None,
             yields_to_elr: false,
             static_min_isr: None,
+            clock_offset_ms: None,
             interval: Duration::ZERO,
             was_late: false,
             metadata_offset: Offset::NONE,
@@ -108,6 +111,7 @@ pub(crate) struct BrokerReport {
     pub(crate) is_metadata_stalled: bool,
     pub(crate) yields_to_elr: bool,
     pub(crate) static_min_isr: Option<i32>,
+    pub(crate) clock_offset_ms: Option<i64>,
 }
 
 #[derive(Clone, Debug)]
@@ -212,6 +216,7 @@ impl BrokerSessions {
         let since = |id| (id, session.unreachable.get(&id).copied().unwrap_or(now));
         session.unreachable = report.unreachable.iter().copied().map(since).collect();
         session.static_min_isr = report.static_min_isr;
+        session.clock_offset_ms = report.clock_offset_ms;
         // Prefer the reported interval, because broker pauses inflate the measured one.
         session.interval = report.heartbeat_interval.unwrap_or(session.interval);
         let stalled_since = session.metadata_stalled_since.or(Some(now));
@@ -220,6 +225,19 @@ impl BrokerSessions {
         for unreachable in report.unreachable {
             self.suspect_if_unreachable(unreachable);
         }
+    }
+
+    /// Returns how far the clock of `broker` is ahead of the median of the cluster's clocks. Of two
+    /// in the middle, the earlier one counts.
+    pub(crate) fn clock_lead_ms(&self, broker: BrokerId, controller: BrokerId) -> i64 {
+        let Some(own) = self.sessions.get(&broker).and_then(|it| it.clock_offset_ms) else {
+            return 0;
+        };
+        let others = self.sessions.iter().filter(|(id, _)| **id != controller);
+        let mut offsets =
+            Vec::from_iter(others.filter_map(|(_, it)| it.clock_offset_ms).chain([0]));
+        let middle = (offsets.len() - 1) / 2;
+        own.saturating_sub(*offsets.select_nth_unstable(middle).1)
     }
 
     /// Returns whether the metadata fetches of `broker` have failed for a whole session timeout

@@ -81,6 +81,7 @@ mod transaction_index;
 mod truncation;
 mod undeletion;
 mod unread;
+mod wall_clock;
 
 pub use append::{AppendInfo, LeaderBatch};
 pub use compaction::{CleanableRange, Cleaning, CleaningOptions, CleaningProgress, CleaningStats};

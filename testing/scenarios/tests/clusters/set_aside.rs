@@ -75,7 +75,9 @@ fn strays(fixture: &Fixture, member: usize) -> Vec<Stray> {
 pub(crate) fn stray_keys(fixture: &Fixture, member: usize) -> Vec<bytes::Bytes> {
     let mut keys = Vec::new();
     for stray in strays(fixture, member) {
-        let files = stray.segment_files(&fixture.disk(member)).unwrap();
+        let files = stray
+            .segment_files(&fixture.disk(member))
+            .expect("a listing");
         let corrupt_bytes = partition_log::read_segments(&fixture.disk(member), &files, |batch| {
             keys.extend(
                 batch

@@ -15,6 +15,7 @@ use metadata::{
     BrokerChange, BrokerRegistration, Delta, Image, PartitionRegistration, SortedMap, Topic,
     TopicChange,
 };
+use replicas::runtime::clock_lead::ClockLead;
 use settings::{BrokerConfig, EffectiveGroupConfig};
 use twox_hash::XxHash3_64;
 use types::{LeaderEpoch, LogVersion, Offset, PartitionIndex, Timestamp, TopicId, TopicName};
@@ -29,6 +30,7 @@ pub(crate) struct ClusterSnapshot {
     share_state_elections: (TopicId, i64),
     /// The broker's settings, including dynamic ones.
     config: Arc<BrokerConfig>,
+    clock_lead: ClockLead,
 }
 
 impl fmt::Debug for ClusterSnapshot {
@@ -40,12 +42,13 @@ impl fmt::Debug for ClusterSnapshot {
 }
 
 impl ClusterSnapshot {
-    pub(super) fn empty(config: &Arc<BrokerConfig>) -> Self {
+    pub(super) fn empty(config: &Arc<BrokerConfig>, clock_lead: ClockLead) -> Self {
         Self {
             image: Arc::new(Image::empty()),
             topic_hashes: SortedMap::default(),
             share_state_elections: Default::default(),
             config: Arc::clone(config),
+            clock_lead,
         }
     }
 
@@ -85,6 +88,7 @@ impl ClusterSnapshot {
             topic_hashes,
             share_state_elections: count_share_state_elections(image),
             config,
+            clock_lead: self.clock_lead.clone(),
         }
     }
 
@@ -176,7 +180,7 @@ impl ClusterView for ClusterSnapshot {
     }
 
     fn retention_start_min(&self) -> Timestamp {
-        match self.image.has_unaccepted_rollback() {
+        match self.image.has_unaccepted_rollback() || self.clock_lead.is_ahead() {
             true => Timestamp(i64::MAX),
             false => self.image.last_rollback_time(),
         }
@@ -381,7 +385,7 @@ mod tests {
         ];
         let properties = settings::Properties::parse("").unwrap();
         let (config, _) = BrokerConfig::from_properties(&properties, "localhost").unwrap();
-        let empty = ClusterSnapshot::empty(&Arc::new(config));
+        let empty = ClusterSnapshot::empty(&Arc::new(config), ClockLead::default());
         replay(&empty, &records.concat())
     }
 

@@ -13,6 +13,7 @@ use types::{BrokerEpoch, BrokerId, Uuid};
 
 use crate::monitoring::counters::Counters;
 use crate::runtime::calls::Target;
+use crate::runtime::clock_lead::ClockLead;
 use crate::runtime::controllers::Controllers;
 use crate::runtime::deadlines::Deadlines;
 use crate::runtime::sync::Swap;
@@ -31,6 +32,7 @@ pub struct Shared {
     pub entropy: Arc<dyn Entropy>,
     pub image: Swap<Image>,
     pub controllers: Controllers,
+    pub clock_lead: ClockLead,
     pub deadlines: Deadlines,
     pub counters: Counters,
     pub timeline: Arc<Timeline>,

@@ -13,7 +13,7 @@ use remote_format::layout::{ObjectKind, object_key};
 use remote_format::{Change, PartitionDeleteState, RemotePartition, SegmentMetadata, SegmentState};
 use settings::RestoreSource;
 use tier_core::RemoteLog;
-use types::{Instant, PartitionIndex, TopicId};
+use types::{Instant, PartitionIndex, Timestamp, TopicId};
 
 use super::Tiering;
 use super::catalogue::{Shard, catalogue_topic};
@@ -156,6 +156,10 @@ struct Purge<'a> {
 }
 
 impl Purge<'_> {
+    fn cluster_time(&self) -> Timestamp {
+        self.task.shared.clock_lead.correct(self.task.now().wall)
+    }
+
     async fn run(&self) -> Result<(), TierProblem> {
         let task = self.task;
         task.refresh_catalogue(self.shard).await?;
@@ -168,12 +172,12 @@ impl Purge<'_> {
             // Other failures matter only if a deletion is due.
             Ok(true) | Err(_) => {}
         }
-        let (settings, now) = (task.tiering.settings(), task.now());
+        let (settings, wall) = (task.tiering.settings(), self.cluster_time());
         let delay = settings.keep_deleted;
         let due = self.partitions(|log| {
-            log.is_purge_due(delay, now.wall)
+            log.is_purge_due(delay, wall)
                 || log.deletion_state() == Some(PartitionDeleteState::Started)
-                || !log.purgeable_segments(delay, now.wall).is_empty()
+                || !log.purgeable_segments(delay, wall).is_empty()
         });
         let mut failure = None;
         for partition in due {
@@ -268,7 +272,10 @@ impl Purge<'_> {
         self.require_ownership()?;
         // Deletions also succeed in an unmounted volume.
         task.verify_store(self.shard).await?;
-        if self.log(partition)?.is_purge_due(delay, task.now().wall) {
+        if self
+            .log(partition)?
+            .is_purge_due(delay, self.cluster_time())
+        {
             self.mark(partition, PartitionDeleteState::Started).await?;
         }
         let is_purging = self.log(partition)?.is_purging();
@@ -279,7 +286,7 @@ impl Purge<'_> {
         }
         let due = self
             .log(partition)?
-            .purgeable_segments(delay, task.now().wall);
+            .purgeable_segments(delay, self.cluster_time());
         self.delete_segments(partition, &due).await?;
         if is_purging {
             self.delete_orphans(partition, Duration::ZERO).await?;

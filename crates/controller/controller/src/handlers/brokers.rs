@@ -304,6 +304,7 @@ impl Decide for BrokerHeartbeatRequest {
                     is_caught_up: outcome.is_caught_up,
                     is_fenced: outcome.is_fenced(),
                     should_shut_down: outcome.should_shut_down(),
+                    clock_lead_ms: context.sessions.clock_lead_ms(broker, context.node_id),
                     ..BrokerHeartbeatResponse::default()
                 };
                 let starts_shutdown = outcome.state == BrokerState::ControlledShutdown

@@ -318,6 +318,8 @@ impl State {
             is_metadata_stalled: heartbeat.metadata_stalled,
             yields_to_elr: heartbeat.yields_to_elr,
             static_min_isr: Some(heartbeat.static_min_isr).filter(|it| *it > 0),
+            clock_offset_ms: (heartbeat.clock_ms >= 0)
+                .then(|| heartbeat.clock_ms.saturating_sub(now.wall.0)),
         };
         self.sessions.set_report(broker, report, now.instant);
         if let Some(store) = self.store.embedded() {

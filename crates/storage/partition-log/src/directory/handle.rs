@@ -18,6 +18,11 @@ pub struct DirectoryHandle {
 }
 
 impl DirectoryHandle {
+    /// Sets how far this machine's clock is ahead of the cluster's, which retention subtracts.
+    pub fn set_clock_lead(&self, lead_ms: i64) {
+        self.environment.clock.lock().lead_ms = lead_ms;
+    }
+
     #[must_use]
     pub fn path(&self) -> &Path {
         &self.environment.path

@@ -288,6 +288,7 @@ impl Lifecycle {
                 metadata_stalled,
                 yields_to_elr,
                 reports_logs: true,
+                clock_ms: cx.now.wall.0,
                 static_min_isr: static_min_isr(&self.shared).unwrap_or(0),
             }
         };
@@ -312,6 +313,9 @@ impl Lifecycle {
             Ok(response) => ErrorCode::from_code(response.error_code),
             Err(_) => Some(ErrorCode::NetworkException),
         };
+        if let (Some(ErrorCode::None), Ok(response)) = (error, &call_result) {
+            self.replicas.set_clock_lead(response.clock_lead_ms);
+        }
         let mut delay = Duration::ZERO;
         let mut shut_down = false;
         let lacks_metadata = self.metadata_log.is_stalled();

@@ -54,6 +54,8 @@ pub mod request {
         pub branches: Vec<PartitionBranch>,
         /// `RunProgress`, int32, versions 0+, tag 18532, default -1.
         pub run_progress: i32,
+        /// `ClockMs`, int64, versions 0+, tag 18533, default -1.
+        pub clock_ms: i64,
     }
 
     impl Default for BrokerHeartbeatRequest {
@@ -80,6 +82,7 @@ pub mod request {
                 rewound_logs: Default::default(),
                 branches: Default::default(),
                 run_progress: -1,
+                clock_ms: -1,
             }
         }
     }
@@ -167,6 +170,7 @@ pub mod request {
                     18532 => {
                         value.run_progress = reader.i32("BrokerHeartbeatRequest.RunProgress")?
                     }
+                    18533 => value.clock_ms = reader.i64("BrokerHeartbeatRequest.ClockMs")?,
                     _ => tags.skip(reader)?,
                 }
             }
@@ -301,6 +305,11 @@ pub mod request {
             if self.run_progress != -1 {
                 let start = writer.begin_tag(&count, 18532);
                 writer.i32(self.run_progress);
+                writer.end_tag(start);
+            }
+            if self.clock_ms != -1 {
+                let start = writer.begin_tag(&count, 18533);
+                writer.i64(self.clock_ms);
                 writer.end_tag(start);
             }
 
@@ -521,6 +530,8 @@ pub mod response {
         pub is_caught_up: bool,
         /// `IsFenced`, bool, versions 0+, default true.
         pub is_fenced: bool,
+        /// `ClockLeadMs`, int64, versions 0+, tag 18519.
+        pub clock_lead_ms: i64,
         /// `ShouldShutDown`, bool, versions 0+.
         pub should_shut_down: bool,
     }
@@ -532,6 +543,7 @@ pub mod response {
                 error_code: 0,
                 is_caught_up: false,
                 is_fenced: true,
+                clock_lead_ms: 0,
                 should_shut_down: false,
             }
         }
@@ -545,7 +557,15 @@ pub mod response {
             value.is_caught_up = reader.bool("BrokerHeartbeatResponse.IsCaughtUp")?;
             value.is_fenced = reader.bool("BrokerHeartbeatResponse.IsFenced")?;
             value.should_shut_down = reader.bool("BrokerHeartbeatResponse.ShouldShutDown")?;
-            reader.skip_tags("BrokerHeartbeatResponse")?;
+            let mut tags = reader.tags("BrokerHeartbeatResponse")?;
+            while let Some(tag) = tags.next(reader)? {
+                match tag {
+                    18519 => {
+                        value.clock_lead_ms = reader.i64("BrokerHeartbeatResponse.ClockLeadMs")?
+                    }
+                    _ => tags.skip(reader)?,
+                }
+            }
             Ok(value)
         }
 
@@ -555,7 +575,13 @@ pub mod response {
             writer.bool(self.is_caught_up);
             writer.bool(self.is_fenced);
             writer.bool(self.should_shut_down);
-            writer.empty_tags();
+            let count = writer.begin_tags();
+            if self.clock_lead_ms != 0 {
+                let start = writer.begin_tag(&count, 18519);
+                writer.i64(self.clock_lead_ms);
+                writer.end_tag(start);
+            }
+
             Ok(())
         }
     }
