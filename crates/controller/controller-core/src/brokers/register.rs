@@ -239,7 +239,12 @@ fn belongs_to_last_rollback(
     }
     // The date proves nothing: a clock may be wrong, or a copy may have been declared in advance.
     let registered = image.broker(request.id).map(|it| it.incarnation_id);
-    image.directory_history(request.id).rollback < image.last_rollback()
+    let history = image.directory_history(request.id);
+    // A restored broker keeps its declaration until its first checkpoint.
+    let is_restart = history.restored_at >= image.last_rollback_time()
+        && (request.stored_runs.as_ref()).is_some_and(|it| it.epochs.contains(&history.run));
+    history.rollback < image.last_rollback()
+        || is_restart
         || registered == Some(request.incarnation_id)
 }
 

@@ -155,6 +155,25 @@ fn restore_of_broker_that_has_run_since_rollback_is_another_one_whatever_its_dat
 }
 
 #[test]
+fn restart_before_the_first_checkpoint_repeats_no_restore() {
+    let declared = HistoryStamp::declared_restore(None, WALL);
+    let mut simulation = cluster();
+    restart_with(&mut simulation, 1, declared);
+    let mut heartbeat = simulation.heartbeat_request(1);
+    heartbeat.has_stored_run = true;
+    simulation.heartbeat(&heartbeat, all_caught_up());
+    let mut request = simulation.request(1);
+    request.stamp = Some(declared);
+    request.stored_runs = Some(controller_core::StoredRuns {
+        epochs: vec![simulation.epoch(1)],
+        crashed_epoch: None,
+        lineage: metadata::Lineage::default(),
+    });
+    simulation.register(&request);
+    assert_eq!(simulation.image.recent_rollbacks().len(), 1);
+}
+
+#[test]
 fn replacing_cluster_settings_accepts_no_rollback() {
     let mut current = Config::default();
     current.insert(UNACCEPTED_ROLLBACK.into(), "1".into());
