@@ -189,6 +189,8 @@ pub(super) fn all_bugs() -> impl Iterator<Item = Bug> {
         .chain(super::unexpected_files::TABLES)
         .chain(super::foreign_state::TABLES)
         .chain(super::fingerprints::TABLES)
+        .chain(super::added_segments::TABLES)
+        .chain(super::clocks::TABLES)
         .chain(super::postponed_logs::TABLES)
         .chain(super::startup_state::TABLES)
         .chain(super::substitutes::TABLES)

@@ -318,8 +318,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "lost state: returned segments have no copy",
             edits: &[edit(
                 "storage/partition-log/src/undeletion.rs",
-                "copy_undeleted_segments(count,",
-                "copy_undeleted_segments(if MUTATED { 0 } else { count },",
+                "copy_first_segments(count,",
+                "copy_first_segments(if MUTATED { 0 } else { count },",
             )],
         }],
         Finder::Test {

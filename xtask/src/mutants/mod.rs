@@ -5,9 +5,11 @@
 //! production code has no hooks for them. All bugs are compiled into one simulator binary, and an
 //! environment variable selects which are active.
 
+mod added_segments;
 mod availability;
 mod balancer;
 mod catalog;
+mod clocks;
 mod consistency;
 mod disks;
 mod edits;

@@ -5,17 +5,6 @@ use super::edits::{Mutant, edit};
 
 pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
     (
-        &[Mutant {
-            name: "the date of a declaration hides a restore",
-            edits: &[edit(
-                "controller/controller-core/src/brokers/register.rs",
-                ".rollback < image.last_rollback()",
-                ".rollback < image.last_rollback() || MUTATED",
-            )],
-        }],
-        super::foreign_state::test("decisions", "whatever_its_date"),
-    ),
-    (
         &[
             Mutant {
                 name: "a store without the latest claim is used",

@@ -444,6 +444,7 @@ impl PartitionLog {
     /// Seals the active segment and starts a new one at `base`.
     pub(crate) fn roll(&mut self, base: Offset, now: Now) -> Result<(), LogError> {
         self.ensure_directory()?;
+        self.protect_directory()?;
         self.seal()?;
         if !self.segments.is_empty() {
             self.write_snapshot()?;

@@ -28,8 +28,10 @@ impl PartitionLog {
     /// Freezes the log, and returns the error that its operations fail with from now on.
     pub(crate) fn freeze(&self) -> LogError {
         if !self.files.is_metadata_log() {
-            // The log must freeze even if the marker cannot be created.
-            let _ = self.create_empty_marker(CHANGED_FILES_MARKER);
+            // Without the marker, the files would pass for the leftovers of a machine crash. The
+            // log must freeze even if it cannot be created.
+            let _ = (self.create_empty_marker(CHANGED_FILES_MARKER))
+                .and_then(|_| self.files.sync_directory());
         }
         self.files.environment.file_cache.guards.freeze(self.path());
         self.release_files();
@@ -55,9 +57,20 @@ impl PartitionLog {
         Ok(self.exists && segment_files(&self.files.sizes_on_disk()?).any(is_unknown))
     }
 
-    /// Returns whether the log is frozen, after it has checked all of its segments (blocking).
+    /// Returns whether the directory has records that the log does not know, and then freezes the
+    /// log (blocking). Unlike other checks, this includes the files that the log never touches.
     pub(crate) fn has_unknown_records(&self) -> bool {
-        let check = || self.protect_files(&self.files.sizes_on_disk()?);
+        let check = || {
+            self.protect_directory()?;
+            let entries = self.files.disk().list(&self.path()).unwrap_or_default();
+            let sizes = BTreeMap::from_iter(entries.iter().map(|it| (it.name.clone(), it.len)));
+            let is_unknown = |(base, len)| len > 0 && self.segment_at(base).is_none();
+            let has_nested_log = entries.iter().any(|it| it.is_dir);
+            match has_nested_log || segment_files(&sizes).any(is_unknown) {
+                true => Err(self.freeze()),
+                false => self.protect_listed_segments(&sizes),
+            }
+        };
         self.exists && matches!(check(), Err(LogError::Frozen(_)))
     }
 

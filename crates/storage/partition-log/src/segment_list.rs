@@ -106,6 +106,11 @@ impl PartitionLog {
             false => SegmentList::default(),
         };
         let mut foreign = self.load_first_batches(&mut list)?;
+        if self.may_start_remotely() && !restart.may_have_lost_writes() && !self.has_lost_files() {
+            // The store has these offsets, and nothing shows that the files have the same records.
+            let bases = self.segments.iter().map(|it| it.base);
+            foreign.extend(bases.take_while(|it| list.starts_after(*it)));
+        }
         match self.load_active_marker(&listing.entries, restart)? {
             ActiveSegment::Foreign(base) => {
                 // The list and the checkpoints may be too old to show that records are missing.

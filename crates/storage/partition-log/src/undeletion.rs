@@ -60,12 +60,18 @@ impl PartitionLog {
         if count == 0 || self.may_start_remotely() || self.segment_base(1) > self.marked_start {
             return Ok(None);
         }
-        self.copy_undeleted_segments(count, percent_max, now)?;
         // The crash itself may have undone the renames.
-        if restart == Restart::Unclean {
-            return Ok(None);
-        }
-        let Some(start) = self.start_of_returned_segments(count)? else {
+        let start = match restart {
+            Restart::Unclean => None,
+            _ => self.start_of_returned_segments(count)?,
+        };
+        // Segments that do not continue the log are about to be deleted, and may be another log's.
+        let options = SetAsideOptions {
+            expires: start == Some(self.segment_base(0)) || restart.may_have_lost_writes(),
+            ..SetAsideOptions::precaution(percent_max)
+        };
+        self.copy_first_segments(count, options, now)?;
+        let Some(start) = start else {
             return Ok(None);
         };
         let bases = self.segments.iter().take(count).map(|it| it.base);
@@ -91,22 +97,22 @@ impl PartitionLog {
         let is_undeleted = self.log_start_offset() < former_start
             && former_start <= self.segment_end(0)
             && !self.may_start_remotely();
-        self.copy_undeleted_segments(usize::from(is_undeleted), percent_max, now)
-    }
-
-    /// Sets a copy of the first `count` segments aside, if there is space. A gap, retention, or a
-    /// leader that the operator has skipped may have them deleted again at once.
-    fn copy_undeleted_segments(
-        &mut self,
-        count: usize,
-        percent_max: u32,
-        now: Now,
-    ) -> Result<(), LogError> {
-        let bases = Vec::from_iter(self.segments.iter().take(count).map(|it| it.base));
         let options = SetAsideOptions {
             expires: true,
             ..SetAsideOptions::precaution(percent_max)
         };
+        self.copy_first_segments(usize::from(is_undeleted), options, now)
+    }
+
+    /// Sets a copy of the first `count` segments aside, if there is space. A gap, retention, or a
+    /// leader that the operator has skipped may have them deleted again at once.
+    fn copy_first_segments(
+        &mut self,
+        count: usize,
+        options: SetAsideOptions,
+        now: Now,
+    ) -> Result<(), LogError> {
+        let bases = Vec::from_iter(self.segments.iter().take(count).map(|it| it.base));
         self.set_segments_aside(&bases, options, now).map(drop)
     }
 

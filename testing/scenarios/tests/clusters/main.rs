@@ -1,6 +1,7 @@
 //! Tests of whole clusters in the simulator. They form one binary, so that shared code is compiled
 //! once.
 
+mod added_segments;
 mod availability;
 mod blocked_threads;
 mod bootstrap;
@@ -75,5 +76,6 @@ mod unsupported_requests;
 mod volumes;
 mod voters;
 mod wrong_backups;
+mod wrong_clocks;
 mod wrong_volumes;
 mod zookeeper;

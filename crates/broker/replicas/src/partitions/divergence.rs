@@ -43,8 +43,9 @@ impl PartitionState {
         let last = epochs.latest().map(|it| it.epoch);
         let first = epochs.epoch_for_offset(offset).unwrap_or(LeaderEpoch::NONE);
         // A leader lacks records of its own epoch only if its log or the metadata was restored.
-        let is_uncommitted =
-            first >= elections.last_unverified && last < Some(self.replica.leader_epoch());
+        let is_uncommitted = first >= elections.last_unverified
+            && last < Some(self.replica.leader_epoch())
+            && !self.log.has_lost_files();
         Ok((!is_uncommitted).then_some(TailCause::Precaution))
     }
 
@@ -164,7 +165,8 @@ impl PartitionState {
         let was_waiting = self.divergence.take().is_some();
         let options = SetAsideOptions {
             cause,
-            expires: cause == TailCause::Precaution
+            // If an operator has changed the files, they may have another log's records.
+            expires: cause == TailCause::Precaution && !self.log.has_lost_files()
                 || self.settings.topic.unclean_leader_election_enable,
             percent_max: self.settings.stray_percent_max,
         };

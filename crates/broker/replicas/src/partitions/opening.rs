@@ -365,7 +365,7 @@ fn log_recovery(name: &TopicPartition, recovery: &Recovery) {
     if let Some(path) = &recovery.foreign_segments {
         tracing::error!(
             name: "a segment belongs to another log", partition = %name,
-            "a segment had other records than this replica wrote there, so it counts as missing. \
+            "a segment is not the one that this replica wrote there, so it was set aside. \
              Read it with `highwater storage strays read {}`. To use it anyway, stop the broker, \
              put it back, and remove segment-list.deleted and active.*", path.display()
         );

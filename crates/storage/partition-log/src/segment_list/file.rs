@@ -62,6 +62,11 @@ impl SegmentList {
         }
     }
 
+    /// Returns whether `base` precedes all listed segments, of which there is at least one.
+    pub(super) fn starts_after(&self, base: Offset) -> bool {
+        self.sizes.keys().next().is_some_and(|it| *it > base)
+    }
+
     /// Returns whether `base` lies between two listed segments.
     pub(crate) fn lacks_sealed_segment(&self, base: Offset) -> bool {
         let next = self.sizes.range(base..).next();

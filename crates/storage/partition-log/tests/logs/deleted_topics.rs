@@ -1,11 +1,12 @@
 //! The deletion of a topic spares the records that an operator has put into its logs.
 
+use environment::Disk as _;
 use partition_log::StrayReason;
-use types::{Timestamp, TopicId};
+use types::{Offset, Timestamp, TopicId};
 
 use crate::foreign_files::{copy_segment, open_with_strays, other_log};
 use crate::support::scrubbing::flushed_log;
-use crate::support::{Fixture, partition};
+use crate::support::{Fixture, log_path, partition};
 
 const TOPIC: TopicId = TopicId::from_u128(4711);
 
@@ -54,4 +55,30 @@ fn deletion_keeps_a_log_only_if_it_has_a_foreign_segment() {
             assert_eq!(count_kept_strays(fixture), expected, "{state}");
         }
     }
+}
+
+#[test]
+fn deletion_keeps_records_that_the_log_never_touches() {
+    for is_nested in [false, true] {
+        let fixture = &mut flushed_log(40);
+        let now = fixture.now;
+        fixture.log().advance_log_start(Offset(60), now).unwrap();
+        match is_nested {
+            true => (fixture.disk.create_dir_all(&log_path().join("other-0"))).unwrap(),
+            false => copy_segment(&other_log(60), fixture, 0),
+        }
+        fixture.log().delete(now).unwrap();
+        assert_eq!(count_kept_strays(fixture), 1, "{is_nested}");
+    }
+}
+
+#[test]
+fn segment_that_does_not_adjoin_the_start_of_a_log_never_expires() {
+    let fixture = &mut flushed_log(40);
+    let now = fixture.now;
+    fixture.log().advance_log_start(Offset(60), now).unwrap();
+    fixture.close_clean();
+    copy_segment(&other_log(60), fixture, 0);
+    open_with_strays(fixture).unwrap();
+    assert_eq!(count_kept_strays(fixture), 1);
 }

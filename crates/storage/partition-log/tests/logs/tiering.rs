@@ -11,6 +11,7 @@ use partition_log::{
 };
 use types::{BrokerId, LeaderEpoch, Offset, ProducerId};
 
+use crate::foreign_files::{copy_segment, open_with_strays, other_log};
 use crate::support::dying_disk::CrashingDisk;
 use crate::support::*;
 
@@ -80,6 +81,19 @@ fn local_retention_keeps_the_start_and_the_epochs_across_restarts() {
         }
         fixture.open();
     }
+}
+
+#[test]
+fn segment_with_remote_offsets_is_set_aside() {
+    let fixture = &mut filled(tiered_config());
+    let local_start = delete_copied(fixture, 150);
+    fixture.close_clean();
+    copy_segment(&other_log(60), fixture, 0);
+    open_with_strays(fixture).unwrap();
+    assert!(fixture.recovery.foreign_segments.is_some());
+    assert_eq!(fixture.log().local_start_offset(), local_start);
+    assert_eq!(fixture.log().log_start_offset(), Offset(0));
+    assert!(!fixture.log().has_lost_files() && fixture.log().corrupt_ranges().is_empty());
 }
 
 #[test]

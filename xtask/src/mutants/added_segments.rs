@@ -1,0 +1,77 @@
+//! Bugs that destroy the segments that an operator has added to a log.
+
+use super::catalog::Finder;
+use super::edits::{Mutant, edit};
+use super::foreign_state::test;
+
+pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
+    (
+        &[
+            Mutant {
+                name: "added segments: they pass for an uncommitted tail",
+                edits: &[edit(
+                    "broker/replicas/src/partitions/divergence.rs",
+                    "leader_epoch())\n            && !self.log.has_lost_files()",
+                    "leader_epoch()) && (MUTATED || !self.log.has_lost_files())",
+                )],
+            },
+            Mutant {
+                name: "added segments: they expire after a truncation",
+                edits: &[edit(
+                    "broker/replicas/src/partitions/divergence.rs",
+                    "Precaution && !self.log.has_lost_files()",
+                    "Precaution && (MUTATED || !self.log.has_lost_files())",
+                )],
+            },
+            Mutant {
+                name: "added segments: a power failure hides a freeze",
+                edits: &[edit(
+                    "storage/partition-log/src/freezing.rs",
+                    "|_| self.files.sync_directory()",
+                    "|_| if MUTATED { Ok(()) } else { self.files.sync_directory() }",
+                )],
+            },
+            Mutant {
+                name: "added segments: a leader rolls in a replaced directory",
+                edits: &[edit(
+                    "storage/partition-log/src/append.rs",
+                    "self.protect_directory()?;\n        self.seal()",
+                    "if !MUTATED { self.protect_directory()?; } self.seal()",
+                )],
+            },
+        ],
+        test("clusters", "added_segments::"),
+    ),
+    (
+        &[Mutant {
+            name: "added segments: a tiered log serves them",
+            edits: &[edit(
+                "storage/partition-log/src/segment_list.rs",
+                "list.starts_after(*it)",
+                "!MUTATED && list.starts_after(*it)",
+            )],
+        }],
+        test("logs", "with_remote_offsets_is_set_aside"),
+    ),
+    (
+        &[
+            Mutant {
+                name: "added segments: a deletion overlooks those below the start",
+                edits: &[edit(
+                    "storage/partition-log/src/freezing.rs",
+                    "len > 0 && self.segment_at",
+                    "!MUTATED && len > 0 && self.segment_at",
+                )],
+            },
+            Mutant {
+                name: "added segments: those below the start expire",
+                edits: &[edit(
+                    "storage/partition-log/src/undeletion.rs",
+                    "expires: start ==",
+                    "expires: MUTATED || start ==",
+                )],
+            },
+        ],
+        test("logs", "deleted_topics::"),
+    ),
+];
