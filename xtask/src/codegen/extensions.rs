@@ -13,7 +13,7 @@ const FIELDS: [(&str, &str, &str); 11] = [
     ("broker_heartbeat", HEARTBEAT_FIELDS, END_OF_REQUEST),
     (
         "broker_heartbeat",
-        "  ClockLeadMs int64 0+ tag=18519@0+\n",
+        "  ClockLeadMs int64 0+ tag=18519@0+\n  AwaitsClocks bool 0+ tag=18520@0+\n",
         "  ShouldShutDown ",
     ),
     ("broker_registration", REGISTRATION_FIELDS, END_OF_REQUEST),

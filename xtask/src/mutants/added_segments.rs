@@ -6,6 +6,17 @@ use super::foreign_state::test;
 
 pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
     (
+        &[Mutant {
+            name: "added segments: a tiered log rejects its own",
+            edits: &[edit(
+                "storage/partition-log/src/first_batch.rs",
+                "|| remote.contains",
+                "|| !MUTATED && remote.contains",
+            )],
+        }],
+        test("logs", "lost_first_segment_can_be_put_back"),
+    ),
+    (
         &[
             Mutant {
                 name: "added segments: they pass for an uncommitted tail",
@@ -47,8 +58,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "added segments: a tiered log serves them",
             edits: &[edit(
                 "storage/partition-log/src/segment_list.rs",
-                "list.starts_after(*it)",
-                "!MUTATED && list.starts_after(*it)",
+                "it.first_crc.is_none()",
+                "!MUTATED && it.first_crc.is_none()",
             )],
         }],
         test("logs", "with_remote_offsets_is_set_aside"),

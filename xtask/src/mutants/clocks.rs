@@ -6,6 +6,28 @@ use super::foreign_state::test;
 
 pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
     (
+        &[Mutant {
+            name: "clocks: a new controller ends a lead",
+            edits: &[edit(
+                "broker/replicas/src/runtime/clock_lead.rs",
+                "if awaits_clocks",
+                "if !MUTATED && awaits_clocks",
+            )],
+        }],
+        test("clusters", "becomes_the_controller"),
+    ),
+    (
+        &[Mutant {
+            name: "clocks: a clock that was behind ages the records",
+            edits: &[edit(
+                "storage/partition-log/src/retention.rs",
+                "appended.max(now)",
+                "appended.max(if MUTATED { appended } else { now })",
+            )],
+        }],
+        test("logs", "clock_that_was_behind"),
+    ),
+    (
         &[
             Mutant {
                 name: "clocks: a clock that is ahead shortens the retention",

@@ -25,7 +25,9 @@ impl RemoteLog {
         let copied_at = self
             .segment(segment.id)
             .map_or(retention.now, |it| it.changed_at);
-        let plausible = 0..=copied_at.0.saturating_add(FUTURE_TOLERANCE_MS);
+        // The time of the copy may come from a clock that was behind.
+        let latest = copied_at.max(retention.now);
+        let plausible = 0..=latest.0.saturating_add(FUTURE_TOLERANCE_MS);
         let newest = match plausible.contains(&segment.max_timestamp.0) {
             true => segment.max_timestamp,
             false => copied_at,

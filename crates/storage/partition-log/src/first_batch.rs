@@ -135,7 +135,9 @@ impl PartitionLog {
     /// Forgets the fingerprints of the lost segments that were repaired or deleted.
     pub(crate) fn prune_missing_fingerprints(&mut self) {
         let mut missing = std::mem::take(&mut self.missing_fingerprints);
-        missing.retain(|base, _| self.is_missing(*base));
+        // A tiered log takes the offsets of a lost first segment to be remote.
+        let remote = self.log_start_offset()..self.local_start_offset();
+        missing.retain(|base, _| self.is_missing(*base) || remote.contains(base));
         self.missing_fingerprints = missing;
     }
 

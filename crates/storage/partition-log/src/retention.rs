@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use types::{Now, Offset};
+use types::{Now, Offset, Timestamp};
 
 use crate::deletion::DeletionCause;
 use crate::error::LogError;
@@ -65,7 +65,7 @@ impl PartitionLog {
         while outcome.dropped_segments < EXPIRED_SEGMENTS_PER_PASS_MAX
             && self.is_first_segment_committed(high_watermark)
         {
-            let newest = self.retention_timestamp(0, FUTURE_TIMESTAMP_TOLERANCE_MS)?;
+            let newest = self.retention_timestamp(0, wall)?;
             let age = wall.0.saturating_sub(newest.0);
             if age <= limit {
                 break;
@@ -77,6 +77,29 @@ impl PartitionLog {
             self.drop_oldest_segment(cause, now, outcome)?;
         }
         Ok(())
+    }
+
+    /// Returns the timestamp that retention uses for a segment: its largest timestamp, as in Kafka.
+    /// Uses the last append time instead if the timestamp is missing or far in the future. A
+    /// missing segment is taken to be as old as the next one.
+    pub(crate) fn retention_timestamp(
+        &mut self,
+        mut index: usize,
+        now: Timestamp,
+    ) -> Result<Timestamp, LogError> {
+        while index + 1 < self.segments.len() && self.is_segment_missing(index) {
+            index += 1;
+        }
+        let largest = self.max_timestamp_in(index)?.timestamp;
+        let Some(appended) = self.segments.get(index).map(|it| it.last_append_time) else {
+            return Ok(Timestamp::NONE);
+        };
+        // The append time alone may come from a clock that was behind.
+        let latest = (appended.max(now).0).saturating_add(FUTURE_TIMESTAMP_TOLERANCE_MS);
+        Ok(match (0..=latest).contains(&largest.0) {
+            true => largest,
+            false => appended,
+        })
     }
 
     fn enforce_retention_bytes(

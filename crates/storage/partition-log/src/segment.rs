@@ -18,7 +18,7 @@ use crate::names::FileKind;
 /// interval.
 const UNSAVED_ENTRIES_MAX: usize = 4096;
 
-/// How far a record timestamp may be ahead of the append time. Beyond that, retention and
+/// How far a record timestamp may be ahead of the clock. Beyond that, retention and
 /// compaction use the append time instead.
 pub(crate) const FUTURE_TIMESTAMP_TOLERANCE_MS: i64 = 24 * 3600 * 1000;
 

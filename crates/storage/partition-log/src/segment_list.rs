@@ -106,10 +106,17 @@ impl PartitionLog {
             false => SegmentList::default(),
         };
         let mut foreign = self.load_first_batches(&mut list)?;
-        if self.may_start_remotely() && !restart.may_have_lost_writes() && !self.has_lost_files() {
-            // The store has these offsets, and nothing shows that the files have the same records.
-            let bases = self.segments.iter().map(|it| it.base);
-            foreign.extend(bases.take_while(|it| list.starts_after(*it)));
+        if self.may_start_remotely() && !restart.may_have_lost_writes() {
+            // The store has these offsets. Only a lost segment's fingerprint can confirm a file.
+            let earlier = self
+                .segments
+                .iter()
+                .take_while(|it| list.starts_after(it.base));
+            foreign.extend(
+                earlier
+                    .filter(|it| it.first_crc.is_none())
+                    .map(|it| it.base),
+            );
         }
         match self.load_active_marker(&listing.entries, restart)? {
             ActiveSegment::Foreign(base) => {

@@ -490,29 +490,4 @@ impl PartitionLog {
         self.unlist_deleted_segments()?;
         self.record_start_advanced()
     }
-
-    /// Returns the timestamp that retention uses for a segment: its largest timestamp, as in Kafka.
-    /// Uses the last append time instead if the timestamp is missing or more than `slack_ms` ahead
-    /// of it. A missing segment is taken to be as old as the next one.
-    pub(crate) fn retention_timestamp(
-        &mut self,
-        mut index: usize,
-        slack_ms: i64,
-    ) -> Result<Timestamp, LogError> {
-        while index + 1 < self.segments.len() && self.is_segment_missing(index) {
-            index += 1;
-        }
-        let largest = self.max_timestamp_in(index)?.timestamp;
-        let Some(segment) = self.segments.get(index) else {
-            return Ok(Timestamp::NONE);
-        };
-        let appended = segment.last_append_time;
-        Ok(
-            if largest.0 < 0 || largest.0 > appended.0.saturating_add(slack_ms) {
-                appended
-            } else {
-                largest
-            },
-        )
-    }
 }

@@ -10,7 +10,6 @@ use types::{Now, Offset, Timestamp};
 
 use crate::error::LogError;
 use crate::log::PartitionLog;
-use crate::segment::FUTURE_TIMESTAMP_TOLERANCE_MS;
 
 /// The number of batches that each step of a search reads. The first batch usually has records, but
 /// each step may read the transaction indexes, so there must be few steps.
@@ -116,8 +115,8 @@ impl PartitionLog {
         };
         // Segments are deleted in order, so a first segment with later timestamps protects this
         // one. Those in between are not read, which can only make the result too short.
-        let first = self.retention_timestamp(0, FUTURE_TIMESTAMP_TOLERANCE_MS)?;
-        let own = self.retention_timestamp(index, FUTURE_TIMESTAMP_TOLERANCE_MS)?;
+        let first = self.retention_timestamp(0, now.wall)?;
+        let own = self.retention_timestamp(index, now.wall)?;
         let age_ms = now.wall.0.saturating_sub(first.max(own).0);
         let distance = Duration::from_millis(age_ms.unsigned_abs());
         Ok(Some(if age_ms < 0 {

@@ -29,7 +29,7 @@ fn replace_directory(fixture: &Fixture, member: usize) {
     let (disk, directory) = (fixture.disk(member), format!("/data/{TOPIC}-0"));
     let backup = read_files(&disk, &directory);
     disk.remove_dir_all(directory.as_ref()).expect("removed");
-    overwrite(&disk, backup.into_iter());
+    overwrite(&disk, backup);
 }
 
 #[test]

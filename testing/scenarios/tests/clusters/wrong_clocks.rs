@@ -1,6 +1,6 @@
 //! Nodes start with clocks that differ by more than the retention.
 
-use scenarios::{Fixture, TOPIC};
+use scenarios::{Fixture, Layout, TOPIC};
 
 use crate::ledger::{SHORT_RETENTION, Setup, leader, setups, start_ledger, stored, write};
 use crate::restored_groups::{commit_offset, committed_offset};
@@ -45,4 +45,28 @@ fn node_whose_clock_is_behind_delays_no_retention() {
     restart_with_clock(fixture, &[1, 2, 3], MONTH_MS);
     fixture.run_for_secs(90);
     assert_eq!(stored(fixture, 1), [0; 0]);
+}
+
+#[test]
+fn node_whose_clock_is_ahead_deletes_nothing_when_it_becomes_the_controller() {
+    for layout in [Layout::Combined(3), Layout::Zookeeper(3)] {
+        let fixture = &mut Fixture::new(layout, "log.retention.check.interval.ms=100\n");
+        fixture.start();
+        fixture.create_assigned_topic(TOPIC, &[&[1]], &[]);
+        write(fixture, 0);
+        restart_with_clock(fixture, &[0], MONTH_MS);
+        fixture.run_for_secs(60);
+        for _ in 0..30 {
+            let active = fixture.active_controller();
+            if active == 0 {
+                break;
+            }
+            fixture.stop_node(active);
+            fixture.run_for_secs(15);
+            fixture.start_node(active);
+            fixture.run_for_secs(15);
+        }
+        assert_eq!(fixture.active_controller(), 0);
+        assert_eq!(stored(fixture, 0), [0]);
+    }
 }

@@ -153,6 +153,18 @@ fn unfinished_copy_of_discarded_records_expires() {
 }
 
 #[test]
+fn copy_by_a_leader_whose_clock_was_behind_does_not_expire_early() {
+    let mut fixture = Fixture {
+        time: Timestamp(-8 * 86_400_000),
+        ..Fixture::default()
+    };
+    fixture.copy(1, &[(0, 0)], 300);
+    let (log, lineage) = (fixture.log(), lineage(&[(0, 0)], 300, 400));
+    let at = |now| log.retained_start(&lineage, 0, retention(Some(1000), None, now));
+    assert_eq!((at(1000), at(2000)), (Offset(0), Offset(300)));
+}
+
+#[test]
 fn deleted_records_raise_the_start_but_missing_ones_do_not() {
     let mut fixture = Fixture::default();
     fixture.copy(3, &[(0, 200)], 300);

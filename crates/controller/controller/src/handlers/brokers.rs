@@ -305,6 +305,10 @@ impl Decide for BrokerHeartbeatRequest {
                     is_fenced: outcome.is_fenced(),
                     should_shut_down: outcome.should_shut_down(),
                     clock_lead_ms: context.sessions.clock_lead_ms(broker, context.node_id),
+                    awaits_clocks: !context
+                        .sessions
+                        .unconfirmed_brokers(context.image)
+                        .is_empty(),
                     ..BrokerHeartbeatResponse::default()
                 };
                 let starts_shutdown = outcome.state == BrokerState::ControlledShutdown

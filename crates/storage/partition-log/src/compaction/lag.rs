@@ -9,7 +9,6 @@ use crate::error::LogError;
 use crate::log::PartitionLog;
 use crate::names::FileKind;
 use crate::scan::HeaderScan;
-use crate::segment::FUTURE_TIMESTAMP_TOLERANCE_MS;
 
 impl PartitionLog {
     /// Rolls the active segment if its first record is older than `max.compaction.lag.ms`, so that
@@ -45,11 +44,7 @@ impl PartitionLog {
             return Ok(None);
         }
         for index in segments {
-            if self
-                .retention_timestamp(index, FUTURE_TIMESTAMP_TOLERANCE_MS)?
-                .0
-                > wall.0.saturating_sub(lag)
-            {
+            if self.retention_timestamp(index, wall)?.0 > wall.0.saturating_sub(lag) {
                 return Ok(self.segments.get(index).map(|segment| segment.base));
             }
         }

@@ -15,7 +15,7 @@ use crate::error::{IoContext as _, LogError};
 use crate::log::PartitionLog;
 use crate::names::FileKind;
 use crate::scan::BatchScan;
-use crate::segment::{FUTURE_TIMESTAMP_TOLERANCE_MS, Segment};
+use crate::segment::Segment;
 
 /// Distance between the entries of a copy's indexes. Remote reads are much larger than this, so a
 /// denser index would only take longer to download.
@@ -25,7 +25,7 @@ const INDEX_INTERVAL_BYTES: u64 = 32 << 10;
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct SealedSegment {
     pub offsets: Range<Offset>,
-    /// The timestamp from which retention counts.
+    /// The timestamp from which the delay of its upload counts.
     pub newest_timestamp: Timestamp,
     /// Total size of the later segments.
     pub later_bytes: u64,
@@ -91,7 +91,7 @@ impl PartitionLog {
         };
         Ok(Some(SealedSegment {
             offsets: self.segment_base(index)..self.segment_end(index),
-            newest_timestamp: self.retention_timestamp(index, FUTURE_TIMESTAMP_TOLERANCE_MS)?,
+            newest_timestamp: self.retention_timestamp(index, Timestamp::NONE)?,
             later_bytes: self.segments[index + 1..].iter().map(|it| it.size).sum(),
         }))
     }

@@ -13,7 +13,6 @@ use crate::flush::DirectoryFile;
 use crate::log::{PartitionLog, RetentionOutcome};
 use crate::names::{FileKind, file_name};
 use crate::retention::EXPIRED_SEGMENTS_PER_PASS_MAX;
-use crate::segment::FUTURE_TIMESTAMP_TOLERANCE_MS;
 
 /// Limits on the age and the size of a log. `None` stands for no limit.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
@@ -91,8 +90,8 @@ impl PartitionLog {
         let Some(limit) = limits.time else {
             return Ok(false);
         };
-        let newest = self.retention_timestamp(index, FUTURE_TIMESTAMP_TOLERANCE_MS)?;
-        let age = self.retention_time(now).0.saturating_sub(newest.0);
+        let wall = self.retention_time(now);
+        let age = (wall.0).saturating_sub(self.retention_timestamp(index, wall)?.0);
         Ok(age > i64::try_from(limit.as_millis()).unwrap_or(i64::MAX))
     }
 

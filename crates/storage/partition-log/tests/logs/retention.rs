@@ -153,3 +153,23 @@ fn emptied_log_has_no_outdated_epoch_after_crash() {
     assert_eq!(fixture.log().log_start_offset(), Offset(2));
     assert_eq!(fixture.log().epochs().unwrap().latest(), None);
 }
+
+#[test]
+fn records_stay_after_a_start_with_a_clock_that_was_behind() {
+    const DAY_MS: i64 = 86_400_000;
+    let mut fixture = Fixture::new(LogConfig {
+        retention_ms: Some(Duration::from_hours(7 * 24)),
+        ..small_config()
+    });
+    fill(&mut fixture, 60);
+    fixture.now.wall.0 -= 8 * DAY_MS;
+    fixture.restart_clean();
+    let mut now = fixture.now;
+    now.wall.0 += 8 * DAY_MS;
+    for _ in 0..3 {
+        let outcome = fixture.log().enforce_retention(Offset(120), now).unwrap();
+        assert_eq!(outcome.dropped_segments, 0);
+        now.instant = now.instant + Duration::from_hours(1);
+        now.wall.0 += DAY_MS / 24;
+    }
+}

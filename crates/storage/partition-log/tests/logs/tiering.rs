@@ -12,6 +12,7 @@ use partition_log::{
 use types::{BrokerId, LeaderEpoch, Offset, ProducerId};
 
 use crate::foreign_files::{copy_segment, open_with_strays, other_log};
+use crate::missing_files::remove_files;
 use crate::support::dying_disk::CrashingDisk;
 use crate::support::*;
 
@@ -94,6 +95,26 @@ fn segment_with_remote_offsets_is_set_aside() {
     assert_eq!(fixture.log().local_start_offset(), local_start);
     assert_eq!(fixture.log().log_start_offset(), Offset(0));
     assert!(!fixture.log().has_lost_files() && fixture.log().corrupt_ranges().is_empty());
+}
+
+#[test]
+fn lost_first_segment_can_be_put_back() {
+    for copied_end in [0, 60] {
+        let fixture = &mut filled(tiered_config());
+        let base = delete_copied(fixture, copied_end);
+        fixture.close_clean();
+        let path = segment_path(base.0, "log");
+        let content = fixture.disk.content(&path);
+        remove_files(fixture, &format!("{:020}.", base.0));
+        fixture.open();
+        fixture.log().clear_lost_files().unwrap();
+        fixture.restart_clean();
+        fixture.close_clean();
+        fixture.disk.set_content(&path, content);
+        open_with_strays(fixture).unwrap();
+        assert_eq!(fixture.recovery.foreign_segments, None);
+        assert_eq!(fixture.log().local_start_offset(), base);
+    }
 }
 
 #[test]

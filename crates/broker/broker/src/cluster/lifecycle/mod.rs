@@ -314,7 +314,8 @@ impl Lifecycle {
             Err(_) => Some(ErrorCode::NetworkException),
         };
         if let (Some(ErrorCode::None), Ok(response)) = (error, &call_result) {
-            self.replicas.set_clock_lead(response.clock_lead_ms);
+            self.replicas
+                .set_clock_lead(response.clock_lead_ms, response.awaits_clocks);
         }
         let mut delay = Duration::ZERO;
         let mut shut_down = false;

@@ -532,6 +532,8 @@ pub mod response {
         pub is_fenced: bool,
         /// `ClockLeadMs`, int64, versions 0+, tag 18519.
         pub clock_lead_ms: i64,
+        /// `AwaitsClocks`, bool, versions 0+, tag 18520.
+        pub awaits_clocks: bool,
         /// `ShouldShutDown`, bool, versions 0+.
         pub should_shut_down: bool,
     }
@@ -544,6 +546,7 @@ pub mod response {
                 is_caught_up: false,
                 is_fenced: true,
                 clock_lead_ms: 0,
+                awaits_clocks: false,
                 should_shut_down: false,
             }
         }
@@ -563,6 +566,9 @@ pub mod response {
                     18519 => {
                         value.clock_lead_ms = reader.i64("BrokerHeartbeatResponse.ClockLeadMs")?
                     }
+                    18520 => {
+                        value.awaits_clocks = reader.bool("BrokerHeartbeatResponse.AwaitsClocks")?
+                    }
                     _ => tags.skip(reader)?,
                 }
             }
@@ -579,6 +585,11 @@ pub mod response {
             if self.clock_lead_ms != 0 {
                 let start = writer.begin_tag(&count, 18519);
                 writer.i64(self.clock_lead_ms);
+                writer.end_tag(start);
+            }
+            if self.awaits_clocks {
+                let start = writer.begin_tag(&count, 18520);
+                writer.bool(self.awaits_clocks);
                 writer.end_tag(start);
             }
 
