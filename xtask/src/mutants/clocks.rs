@@ -7,6 +7,28 @@ use super::foreign_state::test;
 pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
     (
         &[Mutant {
+            name: "clocks: those of stopped brokers count",
+            edits: &[edit(
+                "controller/controller/src/sessions.rs",
+                "&& is_running(it)",
+                "&& (MUTATED || is_running(it))",
+            )],
+        }],
+        test("clusters", "of_stopped_brokers_delay"),
+    ),
+    (
+        &[Mutant {
+            name: "clocks: a clock that is ahead lets producers expire",
+            edits: &[edit(
+                "broker/replicas/src/partitions/hosting.rs",
+                "expire_producers(wall,",
+                "expire_producers(if MUTATED { now.wall } else { wall },",
+            )],
+        }],
+        test("clusters", "recognizes_a_duplicate"),
+    ),
+    (
+        &[Mutant {
             name: "clocks: a new controller ends a lead",
             edits: &[edit(
                 "broker/replicas/src/runtime/clock_lead.rs",

@@ -227,13 +227,19 @@ impl BrokerSessions {
         }
     }
 
-    /// Returns how far the clock of `broker` is ahead of the median of the cluster's clocks. Of two
-    /// in the middle, the earlier one counts.
-    pub(crate) fn clock_lead_ms(&self, broker: BrokerId, controller: BrokerId) -> i64 {
+    /// Returns how far the clock of `broker` is ahead of the median of the running nodes' clocks.
+    /// Of two in the middle, the earlier one counts.
+    pub(crate) fn clock_lead_ms(
+        &self,
+        broker: BrokerId,
+        controller: BrokerId,
+        now: Instant,
+    ) -> i64 {
         let Some(own) = self.sessions.get(&broker).and_then(|it| it.clock_offset_ms) else {
             return 0;
         };
-        let others = self.sessions.iter().filter(|(id, _)| **id != controller);
+        let is_running = |it: &Session| now < it.expires_at(self.timeout);
+        let others = (self.sessions.iter()).filter(|(id, it)| **id != controller && is_running(it));
         let mut offsets =
             Vec::from_iter(others.filter_map(|(_, it)| it.clock_offset_ms).chain([0]));
         let middle = (offsets.len() - 1) / 2;

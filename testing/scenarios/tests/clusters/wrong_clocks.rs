@@ -1,6 +1,8 @@
 //! Nodes start with clocks that differ by more than the retention.
 
-use scenarios::{Fixture, Layout, TOPIC};
+use records::BatchBuilder;
+use scenarios::{Fixture, Layout, TOPIC, TOPIC_RESOURCE, produce_request};
+use types::{Offset, ProducerEpoch, ProducerId};
 
 use crate::ledger::{SHORT_RETENTION, Setup, leader, setups, start_ledger, stored, write};
 use crate::restored_groups::{commit_offset, committed_offset};
@@ -68,5 +70,31 @@ fn node_whose_clock_is_ahead_deletes_nothing_when_it_becomes_the_controller() {
         }
         assert_eq!(fixture.active_controller(), 0);
         assert_eq!(stored(fixture, 0), [0]);
+    }
+}
+
+#[test]
+fn clocks_of_stopped_brokers_delay_no_retention() {
+    let fixture = &mut start_on_one_broker(setups().next().unwrap());
+    restart_with_clock(fixture, &[2, 3], -MONTH_MS);
+    fixture.run_for_secs(10);
+    fixture.alter_config((TOPIC_RESOURCE, TOPIC), "retention.ms", "60000");
+    [2, 3].into_iter().for_each(|it| fixture.stop_node(it));
+    fixture.run_for_secs(120);
+    assert_eq!(stored(fixture, 1), [0; 0]);
+}
+
+#[test]
+fn leader_whose_clock_is_ahead_recognizes_a_duplicate() {
+    let properties = "producer.id.expiration.check.interval.ms=1000\n";
+    let fixture = &mut start_ledger(1, setups().next().unwrap(), properties);
+    fixture.reassign(TOPIC, &[2]);
+    let mut batch = BatchBuilder::new(Offset::ZERO).producer(ProducerId(7), ProducerEpoch(0), 0);
+    batch.append(fixture.cluster.simulation.wall(), None, Some(&[1]), &[]);
+    let request = produce_request(TOPIC, 0, batch.build());
+    restart_with_clock(fixture, &[1], MONTH_MS);
+    for _ in 0..2 {
+        fixture.run_for_secs(400);
+        assert_eq!(fixture.produce_to(1, &request).base_offset, 1);
     }
 }

@@ -304,7 +304,11 @@ impl Decide for BrokerHeartbeatRequest {
                     is_caught_up: outcome.is_caught_up,
                     is_fenced: outcome.is_fenced(),
                     should_shut_down: outcome.should_shut_down(),
-                    clock_lead_ms: context.sessions.clock_lead_ms(broker, context.node_id),
+                    clock_lead_ms: context.sessions.clock_lead_ms(
+                        broker,
+                        context.node_id,
+                        context.now.instant,
+                    ),
                     awaits_clocks: !context
                         .sessions
                         .unconfirmed_brokers(context.image)
