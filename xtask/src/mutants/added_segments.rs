@@ -7,6 +7,28 @@ use super::foreign_state::test;
 pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
     (
         &[Mutant {
+            name: "added segments: a nested log is removed",
+            edits: &[edit(
+                "storage/partition-log/src/directory/strays.rs",
+                "|it| it.is_dir",
+                "|it| it.is_dir && !MUTATED",
+            )],
+        }],
+        test("logs", "never_touches"),
+    ),
+    (
+        &[Mutant {
+            name: "added segments: an unopened tiered log is deleted with them",
+            edits: &[edit(
+                "storage/partition-log/src/segment_list.rs",
+                "|| !self.segments_with_remote",
+                "|| !MUTATED && !self.segments_with_remote",
+            )],
+        }],
+        test("logs", "protects_an_unopened_log"),
+    ),
+    (
+        &[Mutant {
             name: "added segments: a tiered log rejects its own",
             edits: &[edit(
                 "storage/partition-log/src/first_batch.rs",
@@ -54,14 +76,24 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         test("clusters", "added_segments::"),
     ),
     (
-        &[Mutant {
-            name: "added segments: a tiered log serves them",
-            edits: &[edit(
-                "storage/partition-log/src/segment_list.rs",
-                "it.first_crc.is_none()",
-                "!MUTATED && it.first_crc.is_none()",
-            )],
-        }],
+        &[
+            Mutant {
+                name: "added segments: a power failure hides them from a tiered log",
+                edits: &[edit(
+                    "storage/partition-log/src/segment_list.rs",
+                    "if self.set_segments_aside(",
+                    "if !MUTATED && self.set_segments_aside(",
+                )],
+            },
+            Mutant {
+                name: "added segments: a tiered log serves them",
+                edits: &[edit(
+                    "storage/partition-log/src/segment_list.rs",
+                    "it.first_crc.is_none()",
+                    "!MUTATED && it.first_crc.is_none()",
+                )],
+            },
+        ],
         test("logs", "with_remote_offsets_is_set_aside"),
     ),
     (

@@ -262,6 +262,7 @@ impl DirectoryState {
             .extract_if(..later, |_| true)
             .collect();
         for (_, path) in due {
+            crate::directory::strays::rescue_nested_logs(self, &path)?;
             crate::files::allow_missing(self.file_cache.disk().remove_dir_all(&path))
                 .context(|| format!("removing {}", path.display()))?;
         }

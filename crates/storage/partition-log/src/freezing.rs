@@ -61,14 +61,11 @@ impl PartitionLog {
     /// log (blocking). Unlike other checks, this includes the files that the log never touches.
     pub(crate) fn has_unknown_records(&self) -> bool {
         let check = || {
-            self.protect_directory()?;
-            let entries = self.files.disk().list(&self.path()).unwrap_or_default();
-            let sizes = BTreeMap::from_iter(entries.iter().map(|it| (it.name.clone(), it.len)));
+            let sizes = self.files.sizes_on_disk()?;
             let is_unknown = |(base, len)| len > 0 && self.segment_at(base).is_none();
-            let has_nested_log = entries.iter().any(|it| it.is_dir);
-            match has_nested_log || segment_files(&sizes).any(is_unknown) {
+            match segment_files(&sizes).any(is_unknown) {
                 true => Err(self.freeze()),
-                false => self.protect_listed_segments(&sizes),
+                false => self.protect_files(&sizes),
             }
         };
         self.exists && matches!(check(), Err(LogError::Frozen(_)))

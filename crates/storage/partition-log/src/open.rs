@@ -117,6 +117,7 @@ impl PartitionLog {
         let Some(listing) = self.clean_up_and_list()? else {
             return Ok(false);
         };
+        self.load_markers(&listing.entries);
         self.load_segments(&listing.entries, now);
         self.load_cleaned_marker(&listing.entries)?;
         Ok(listing.has(CHANGED_FILES_MARKER) || self.has_foreign_segment(&listing)?)

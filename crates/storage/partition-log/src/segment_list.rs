@@ -24,6 +24,8 @@ use crate::expectation::ExpectedLog;
 use crate::listing::DirectoryListing;
 use crate::log::PartitionLog;
 use crate::names::{INTACT_LIST_FILE, SEGMENT_LIST_FILE};
+use crate::segment::Segment;
+use crate::tail_copy::SetAsideOptions;
 use crate::transaction_index::UNTRUSTED_INDEX_BYTES;
 
 const OWNER_PREFIX: &str = "owner ";
@@ -106,17 +108,15 @@ impl PartitionLog {
             false => SegmentList::default(),
         };
         let mut foreign = self.load_first_batches(&mut list)?;
-        if self.may_start_remotely() && !restart.may_have_lost_writes() {
-            // The store has these offsets. Only a lost segment's fingerprint can confirm a file.
-            let earlier = self
-                .segments
-                .iter()
-                .take_while(|it| list.starts_after(it.base));
-            foreign.extend(
-                earlier
-                    .filter(|it| it.first_crc.is_none())
-                    .map(|it| it.base),
-            );
+        let returned = self.segments_with_remote_offsets(&list);
+        if restart.may_have_lost_writes() {
+            // The crash has probably undone their deletion, so the log must open without space too.
+            let options = SetAsideOptions::expiring_precaution(expected.stray_percent_max);
+            if self.set_segments_aside(&returned, options, now)?.is_some() {
+                self.remove_segments(&returned)?;
+            }
+        } else {
+            foreign.extend(returned);
         }
         match self.load_active_marker(&listing.entries, restart)? {
             ActiveSegment::Foreign(base) => {
@@ -134,6 +134,18 @@ impl PartitionLog {
         Ok(foreign)
     }
 
+    /// Returns the segments that were put before the local part of a tiered log, except for lost
+    /// ones that their fingerprint has confirmed.
+    fn segments_with_remote_offsets(&self, list: &SegmentList) -> Vec<Offset> {
+        let is_remote = |it: &&Segment| self.may_start_remotely() && list.starts_after(it.base);
+        let earlier = self.segments.iter().take_while(is_remote);
+        Vec::from_iter(
+            earlier
+                .filter(|it| it.first_crc.is_none())
+                .map(|it| it.base),
+        )
+    }
+
     /// Returns whether the list or the active marker contradicts a segment. Changes no file.
     pub(crate) fn has_foreign_segment(
         &mut self,
@@ -141,6 +153,7 @@ impl PartitionLog {
     ) -> Result<bool, LogError> {
         let mut list = self.read_segment_list(SEGMENT_LIST_FILE)?;
         Ok(!self.load_first_batches(&mut list)?.is_empty()
+            || !self.segments_with_remote_offsets(&list).is_empty()
             || self.load_active_marker(&listing.entries, Restart::Unclean)? != ActiveSegment::Own)
     }
 

@@ -43,6 +43,13 @@ impl SetAsideOptions {
             percent_max,
         }
     }
+
+    pub(crate) fn expiring_precaution(percent_max: u32) -> Self {
+        Self {
+            expires: true,
+            ..Self::precaution(percent_max)
+        }
+    }
 }
 
 #[derive(Debug)]

@@ -97,10 +97,7 @@ impl PartitionLog {
         let is_undeleted = self.log_start_offset() < former_start
             && former_start <= self.segment_end(0)
             && !self.may_start_remotely();
-        let options = SetAsideOptions {
-            expires: true,
-            ..SetAsideOptions::precaution(percent_max)
-        };
+        let options = SetAsideOptions::expiring_precaution(percent_max);
         self.copy_first_segments(usize::from(is_undeleted), options, now)
     }
 

@@ -25,11 +25,11 @@ pub(super) use removal::cancel_deletions;
 pub use removal::{Disposal, PendingRemoval};
 
 use super::duplicates::is_unwritten;
-use super::renaming::delete_partition_directory;
+use super::renaming::{delete_partition_directory, unused_marked_path};
 use super::{DirectoryHandle, ListedDirectory, rename_partition_directory};
 use crate::environment::DirectoryState;
-use crate::error::LogError;
-use crate::names::DirectoryKind;
+use crate::error::{IoContext as _, LogError};
+use crate::names::{DirectoryKind, parse_directory_name};
 
 /// Why a whole log becomes a stray.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -237,4 +237,25 @@ pub(crate) fn mark_stray(
     environment
         .strays
         .add(disk, &path, partition, reason, flushed, wall)
+}
+
+/// Turns the directories inside the one at `path`, which is about to be removed, into strays
+/// (blocking). A log has none of its own, but `mv a-0 b-0` puts one there.
+pub(crate) fn rescue_nested_logs(
+    environment: &DirectoryState,
+    path: &Path,
+) -> Result<(), LogError> {
+    let disk = &**environment.file_cache.disk();
+    let host = path.file_name().unwrap_or_default().to_string_lossy();
+    let entries = disk.list(path).unwrap_or_default();
+    for entry in entries.iter().filter(|it| it.is_dir) {
+        let parsed = parse_directory_name(&entry.name).or_else(|| parse_directory_name(&host));
+        let Some((name, _)) = parsed else { continue };
+        let from = path.join(&entry.name);
+        let to = unused_marked_path(environment, &name, TopicId::ZERO, DirectoryKind::Stray);
+        (disk.rename(&from, &to)).context(|| format!("renaming {}", from.display()))?;
+        environment.sync()?;
+        environment.strays.insert(Stray::load(disk, to, &name)?);
+    }
+    Ok(())
 }

@@ -2,7 +2,7 @@
 
 use environment::Disk as _;
 use partition_log::StrayReason;
-use types::{Offset, Timestamp, TopicId};
+use types::{Instant, Offset, Timestamp, TopicId};
 
 use crate::foreign_files::{copy_segment, open_with_strays, other_log};
 use crate::support::scrubbing::flushed_log;
@@ -68,6 +68,8 @@ fn deletion_keeps_records_that_the_log_never_touches() {
             false => copy_segment(&other_log(60), fixture, 0),
         }
         fixture.log().delete(now).unwrap();
+        let handle = fixture.directory().handle();
+        handle.delete_due(Instant::NEVER).unwrap();
         assert_eq!(count_kept_strays(fixture), 1, "{is_nested}");
     }
 }

@@ -9,7 +9,7 @@ use partition_log::{
     ClusterIdentity, FileCache, LeaderBatch, LogConfig, LogDirectory, LogError, RemoteState,
     Retention,
 };
-use types::{BrokerId, LeaderEpoch, Offset, ProducerId};
+use types::{BrokerId, LeaderEpoch, Offset, ProducerId, TopicId};
 
 use crate::foreign_files::{copy_segment, open_with_strays, other_log};
 use crate::missing_files::remove_files;
@@ -85,16 +85,37 @@ fn local_retention_keeps_the_start_and_the_epochs_across_restarts() {
 }
 
 #[test]
-fn segment_with_remote_offsets_is_set_aside() {
+fn segment_with_remote_offsets_protects_an_unopened_log() {
     let fixture = &mut filled(tiered_config());
-    let local_start = delete_copied(fixture, 150);
+    delete_copied(fixture, 150);
     fixture.close_clean();
     copy_segment(&other_log(60), fixture, 0);
-    open_with_strays(fixture).unwrap();
-    assert!(fixture.recovery.foreign_segments.is_some());
-    assert_eq!(fixture.log().local_start_offset(), local_start);
-    assert_eq!(fixture.log().log_start_offset(), Offset(0));
-    assert!(!fixture.log().has_lost_files() && fixture.log().corrupt_ranges().is_empty());
+    let (topic, config) = (TopicId::from_u128(4711), LogConfig::default().into());
+    let directory = fixture.open_directory();
+    let is_kept = directory.protect_unopened_log(&partition(), topic, config, fixture.now.wall);
+    assert!(is_kept.unwrap());
+}
+
+#[test]
+fn segment_with_remote_offsets_is_set_aside() {
+    for has_crashed in [false, true] {
+        let fixture = &mut filled(tiered_config());
+        let local_start = delete_copied(fixture, 150);
+        match has_crashed {
+            true => fixture.crash_machine(&mut Rng::new(1)),
+            false => fixture.close_clean(),
+        }
+        copy_segment(&other_log(60), fixture, 0);
+        open_with_strays(fixture).unwrap();
+        let strays = fixture.directory().handle().strays(|_| true);
+        assert_eq!(
+            Vec::from_iter(strays.iter().map(|it| it.expires)),
+            [has_crashed]
+        );
+        assert_eq!(fixture.log().local_start_offset(), local_start);
+        assert_eq!(fixture.log().log_start_offset(), Offset(0));
+        assert!(!fixture.log().has_lost_files() && fixture.log().corrupt_ranges().is_empty());
+    }
 }
 
 #[test]

@@ -331,6 +331,11 @@ impl Disk for MemoryDisk {
             return Err(not_found(from));
         }
         state.directories.insert(to.to_owned());
+        let nested = Vec::from_iter(state.directories.extract_if(.., |it| it.starts_with(from)));
+        let renamed = nested
+            .iter()
+            .map(|it| to.join(it.strip_prefix(from).unwrap()));
+        state.directories.extend(renamed);
         let moved: Vec<_> = state
             .files
             .keys()
