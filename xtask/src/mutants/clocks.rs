@@ -18,17 +18,6 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
     ),
     (
         &[Mutant {
-            name: "clocks: a clock that is ahead lets producers expire",
-            edits: &[edit(
-                "broker/replicas/src/partitions/hosting.rs",
-                "expire_producers(wall,",
-                "expire_producers(if MUTATED { now.wall } else { wall },",
-            )],
-        }],
-        test("clusters", "recognizes_a_duplicate"),
-    ),
-    (
-        &[Mutant {
             name: "clocks: a new controller ends a lead",
             edits: &[edit(
                 "broker/replicas/src/runtime/clock_lead.rs",

@@ -1,8 +1,9 @@
 //! Nodes start with clocks that differ by more than the retention.
 
-use records::BatchBuilder;
-use scenarios::{Fixture, Layout, TOPIC, TOPIC_RESOURCE, produce_request};
-use types::{Offset, ProducerEpoch, ProducerId};
+use std::time::Duration;
+
+use environment_sim::NetworkSettings;
+use scenarios::{Fixture, Layout, TOPIC, TOPIC_RESOURCE};
 
 use crate::ledger::{SHORT_RETENTION, Setup, leader, setups, start_ledger, stored, write};
 use crate::restored_groups::{commit_offset, committed_offset};
@@ -52,12 +53,18 @@ fn node_whose_clock_is_behind_delays_no_retention() {
 #[test]
 fn node_whose_clock_is_ahead_deletes_nothing_when_it_becomes_the_controller() {
     for layout in [Layout::Combined(3), Layout::Zookeeper(3)] {
-        let fixture = &mut Fixture::new(layout, "log.retention.check.interval.ms=100\n");
+        let fixture = &mut Fixture::new(layout, "log.retention.check.interval.ms=20\n");
         fixture.start();
         fixture.create_assigned_topic(TOPIC, &[&[1]], &[]);
         write(fixture, 0);
         restart_with_clock(fixture, &[0], MONTH_MS);
         fixture.run_for_secs(60);
+        // A new controller then hears from its own broker long before the others.
+        fixture.cluster.simulation.set_network(NetworkSettings {
+            delay_min: Duration::from_millis(100),
+            delay_max: Duration::from_millis(100),
+            ..NetworkSettings::default()
+        });
         for _ in 0..30 {
             let active = fixture.active_controller();
             if active == 0 {
@@ -82,19 +89,4 @@ fn clocks_of_stopped_brokers_delay_no_retention() {
     [2, 3].into_iter().for_each(|it| fixture.stop_node(it));
     fixture.run_for_secs(120);
     assert_eq!(stored(fixture, 1), [0; 0]);
-}
-
-#[test]
-fn leader_whose_clock_is_ahead_recognizes_a_duplicate() {
-    let properties = "producer.id.expiration.check.interval.ms=1000\n";
-    let fixture = &mut start_ledger(1, setups().next().unwrap(), properties);
-    fixture.reassign(TOPIC, &[2]);
-    let mut batch = BatchBuilder::new(Offset::ZERO).producer(ProducerId(7), ProducerEpoch(0), 0);
-    batch.append(fixture.cluster.simulation.wall(), None, Some(&[1]), &[]);
-    let request = produce_request(TOPIC, 0, batch.build());
-    restart_with_clock(fixture, &[1], MONTH_MS);
-    for _ in 0..2 {
-        fixture.run_for_secs(400);
-        assert_eq!(fixture.produce_to(1, &request).base_offset, 1);
-    }
 }

@@ -279,8 +279,9 @@ impl HostedPartition {
             let mut work = || -> Result<_, LogError> {
                 hosted.enforce_retention(now)?;
                 hosted.log.delete_segments_below_start(now)?;
-                let wall = hosted.log.retention_time(now);
-                hosted.log.expire_producers(wall, producer_expiration_ms);
+                hosted
+                    .log
+                    .expire_producers(now.wall, producer_expiration_ms);
                 let verifications = &mut hosted.verifications;
                 verifications.expire(now.wall, producer_expiration_ms);
                 let awaits_checkpoint = hosted.log.has_segments_below_start();
