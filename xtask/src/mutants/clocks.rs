@@ -7,6 +7,17 @@ use super::foreign_state::test;
 pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
     (
         &[Mutant {
+            name: "clocks: a node that is alone ends its lead",
+            edits: &[edit(
+                "controller/controller/src/sessions.rs",
+                "offsets.len() > 1",
+                "MUTATED || offsets.len() > 1",
+            )],
+        }],
+        test("clusters", "when_it_is_alone"),
+    ),
+    (
+        &[Mutant {
             name: "clocks: those of stopped brokers count",
             edits: &[edit(
                 "controller/controller/src/sessions.rs",

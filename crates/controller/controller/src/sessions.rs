@@ -228,22 +228,20 @@ impl BrokerSessions {
     }
 
     /// Returns how far the clock of `broker` is ahead of the median of the running nodes' clocks.
-    /// Of two in the middle, the earlier one counts.
+    /// Of two in the middle, the earlier one counts. Returns `None` if there is no other clock.
     pub(crate) fn clock_lead_ms(
         &self,
         broker: BrokerId,
         controller: BrokerId,
         now: Instant,
-    ) -> i64 {
-        let Some(own) = self.sessions.get(&broker).and_then(|it| it.clock_offset_ms) else {
-            return 0;
-        };
+    ) -> Option<i64> {
+        let own = self.sessions.get(&broker)?.clock_offset_ms?;
         let is_running = |it: &Session| now < it.expires_at(self.timeout);
         let others = (self.sessions.iter()).filter(|(id, it)| **id != controller && is_running(it));
         let mut offsets =
             Vec::from_iter(others.filter_map(|(_, it)| it.clock_offset_ms).chain([0]));
         let middle = (offsets.len() - 1) / 2;
-        own.saturating_sub(*offsets.select_nth_unstable(middle).1)
+        (offsets.len() > 1).then(|| own.saturating_sub(*offsets.select_nth_unstable(middle).1))
     }
 
     /// Returns whether the metadata fetches of `broker` have failed for a whole session timeout

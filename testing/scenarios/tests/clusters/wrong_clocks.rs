@@ -90,3 +90,20 @@ fn clocks_of_stopped_brokers_delay_no_retention() {
     fixture.run_for_secs(120);
     assert_eq!(stored(fixture, 1), [0; 0]);
 }
+
+#[test]
+fn node_whose_clock_is_ahead_deletes_nothing_when_it_is_alone() {
+    let layout = Layout::Mixed {
+        nodes: 2,
+        voters: 1,
+    };
+    let fixture = &mut Fixture::new(layout, SHORT_RETENTION);
+    fixture.start();
+    fixture.create_assigned_topic(TOPIC, &[&[1]], &[]);
+    write(fixture, 0);
+    restart_with_clock(fixture, &[0], MONTH_MS);
+    fixture.run_for_secs(60);
+    fixture.stop_node(1);
+    fixture.run_for_secs(60);
+    assert_eq!(stored(fixture, 0), [0]);
+}

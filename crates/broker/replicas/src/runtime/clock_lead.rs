@@ -29,8 +29,8 @@ impl ClockLead {
 }
 
 impl Replicas {
-    /// Applies the lead that the controller has reported. While a new controller `awaits_clocks` of
-    /// other brokers, it may have only wrong ones, and cannot end a lead.
+    /// Applies the lead that the controller has reported. While it `awaits_clocks` of other
+    /// brokers, it may have only wrong ones, and cannot end a lead.
     pub fn set_clock_lead(&self, reported_ms: i64, awaits_clocks: bool) {
         if awaits_clocks && reported_ms <= TOLERANCE_MS {
             return;

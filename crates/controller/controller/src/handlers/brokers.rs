@@ -300,19 +300,15 @@ impl Decide for BrokerHeartbeatRequest {
         match decide_heartbeat(context.cluster(), &heartbeat, liveness, context.now.wall) {
             Ok(decision) => {
                 let outcome = decision.outcome;
+                let sessions = context.sessions;
+                let lead_ms = sessions.clock_lead_ms(broker, context.node_id, context.now.instant);
                 let response = BrokerHeartbeatResponse {
                     is_caught_up: outcome.is_caught_up,
                     is_fenced: outcome.is_fenced(),
                     should_shut_down: outcome.should_shut_down(),
-                    clock_lead_ms: context.sessions.clock_lead_ms(
-                        broker,
-                        context.node_id,
-                        context.now.instant,
-                    ),
-                    awaits_clocks: !context
-                        .sessions
-                        .unconfirmed_brokers(context.image)
-                        .is_empty(),
+                    clock_lead_ms: lead_ms.unwrap_or(0),
+                    awaits_clocks: lead_ms.is_none()
+                        || !sessions.unconfirmed_brokers(context.image).is_empty(),
                     ..BrokerHeartbeatResponse::default()
                 };
                 let starts_shutdown = outcome.state == BrokerState::ControlledShutdown
