@@ -7,6 +7,28 @@ use super::foreign_state::test;
 pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
     (
         &[Mutant {
+            name: "added segments: one failed removal ends all",
+            edits: &[edit(
+                "storage/partition-log/src/environment.rs",
+                "removals.reduce",
+                "removals.take(if MUTATED { 1 } else { usize::MAX }).reduce",
+            )],
+        }],
+        test("clusters", "cannot_be_rescued"),
+    ),
+    (
+        &[Mutant {
+            name: "added segments: one is set aside twice",
+            edits: &[edit(
+                "storage/partition-log/src/segment_list.rs",
+                "|it| !foreign.contains(it)",
+                "|it| MUTATED || !foreign.contains(it)",
+            )],
+        }],
+        test("logs", "does_not_expire_after_a_power"),
+    ),
+    (
+        &[Mutant {
             name: "added segments: a nested log is removed",
             edits: &[edit(
                 "storage/partition-log/src/directory/strays.rs",

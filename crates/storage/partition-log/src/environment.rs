@@ -261,11 +261,13 @@ impl DirectoryState {
             .lock()
             .extract_if(..later, |_| true)
             .collect();
-        for (_, path) in due {
-            crate::directory::strays::rescue_nested_logs(self, &path)?;
-            crate::files::allow_missing(self.file_cache.disk().remove_dir_all(&path))
-                .context(|| format!("removing {}", path.display()))?;
-        }
+        let removals = due.iter().map(|(_, path)| {
+            crate::directory::strays::rescue_nested_logs(self, path)?;
+            crate::files::allow_missing(self.file_cache.disk().remove_dir_all(path))
+                .context(|| format!("removing {}", path.display()))
+        });
+        // One failure must not keep the other directories.
+        removals.reduce(Result::and).transpose()?;
         Ok(self.pending_removals.lock().first().map(|(at, _)| *at))
     }
 

@@ -108,7 +108,8 @@ impl PartitionLog {
             false => SegmentList::default(),
         };
         let mut foreign = self.load_first_batches(&mut list)?;
-        let returned = self.segments_with_remote_offsets(&list);
+        let mut returned = self.segments_with_remote_offsets(&list);
+        returned.retain(|it| !foreign.contains(it));
         if restart.may_have_lost_writes() {
             // The crash has probably undone their deletion, so the log must open without space too.
             let options = SetAsideOptions::expiring_precaution(expected.stray_percent_max);

@@ -1,9 +1,9 @@
 //! An operator moves segments into a log, beyond its end. They may be the only copy.
 
 use environment::Disk as _;
-use environment_sim::Crash;
+use environment_sim::{Crash, DiskFault, DiskOperation};
 use records::BatchBuilder;
-use scenarios::{Fixture, TOPIC, TOPIC_RESOURCE, seeds};
+use scenarios::{Fixture, TOPIC, TOPIC_RESOURCE, produce_request, seeds};
 use types::{LeaderEpoch, Offset, Timestamp};
 
 use crate::ledger::{
@@ -73,4 +73,29 @@ fn leader_starts_no_segment_in_a_replaced_directory() {
     assert!(!try_write(fixture, 2));
     let segment = format!("/data/{TOPIC}-0/{:020}.log", 2);
     assert!(!fixture.disk(1).exists(segment.as_ref()));
+}
+
+#[test]
+fn directory_that_cannot_be_rescued_keeps_no_other_deleted_log() {
+    let fixture = &mut start_ledger(1, setups().next().unwrap(), "");
+    fixture.create_assigned_topic("z", &[&[2]], &[]);
+    let request = produce_request("z", 0, fixture.batch(None, Some(b"1")));
+    assert_eq!(fixture.produce_to(1, &request).error_code, 0);
+    let disk = fixture.disk(1);
+    (disk.create_dir_all(format!("/data/{TOPIC}-0/saved-0").as_ref())).unwrap();
+    fixture.delete_topic(TOPIC);
+    fixture.delete_topic("z");
+    fixture.run_for_secs(2);
+    fixture.stop_node(1);
+    disk.inject(DiskFault {
+        operation: DiskOperation::Directory,
+        path_contains: "saved-0".into(),
+        error: std::io::ErrorKind::StorageFull,
+        times: u32::MAX,
+    });
+    fixture.start_node(1);
+    fixture.run_for_secs(70);
+    let entries = disk.list("/data".as_ref()).unwrap();
+    let exists = |prefix| entries.iter().any(|it| it.name.starts_with(prefix));
+    assert!(exists(TOPIC) && !exists("z-0"), "{entries:?}");
 }

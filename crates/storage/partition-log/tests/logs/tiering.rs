@@ -119,6 +119,19 @@ fn segment_with_remote_offsets_is_set_aside() {
 }
 
 #[test]
+fn foreign_first_segment_does_not_expire_after_a_power_failure() {
+    let fixture = &mut filled(tiered_config());
+    fixture.close_clean();
+    remove_files(fixture, "00000000000000000000.");
+    fixture.open();
+    fixture.disk.flush_all();
+    fixture.crash_machine(&mut Rng::new(1));
+    copy_segment(&other_log(60), fixture, 0);
+    open_with_strays(fixture).unwrap();
+    assert!(fixture.recovery.foreign_segments.is_some());
+}
+
+#[test]
 fn lost_first_segment_can_be_put_back() {
     for copied_end in [0, 60] {
         let fixture = &mut filled(tiered_config());
