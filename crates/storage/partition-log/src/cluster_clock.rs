@@ -7,20 +7,22 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use fail_stop::Mutex;
+use arc_swap::ArcSwap;
 use types::{Now, TimeRange, Timestamp};
 
 /// How long the time before a jump of the machine's clock still counts.
 const ACCEPT_JUMP_AFTER: Duration = Duration::from_secs(3600);
+/// How often a reading of the machine's clock is stored. Other reads write nothing.
+const READING_INTERVAL: Duration = Duration::from_secs(1);
 
-/// A broker's estimate of the current time. Clones share their state. This is a leaf lock.
+/// A broker's estimate of the current time. Clones share their state, and reads take no lock.
 #[derive(Clone, Debug, Default)]
-pub struct ClusterClock(Arc<Mutex<Readings>>);
+pub struct ClusterClock(Arc<ArcSwap<Readings>>);
 
 /// Past readings, which advance with the monotonic clock.
-#[derive(Debug, Default)]
+#[derive(Clone, Copy, PartialEq, Debug, Default)]
 struct Readings {
-    /// The last reading of the machine's clock that did not follow a recent jump.
+    /// A recent reading of the machine's clock that did not follow a recent jump.
     trusted: Option<Now>,
     /// The first reading after a jump that is not accepted yet.
     pending_jump: Option<Now>,
@@ -36,9 +38,8 @@ impl ClusterClock {
     /// Returns the range of times that may be the current one.
     #[must_use]
     pub fn read(&self, now: Now) -> TimeRange {
-        let mut readings = self.0.lock();
-        let before_jump = readings.time_before_jump(now);
-        let [earliest, latest] = readings.reported_times(now);
+        let (before_jump, [earliest, latest]) =
+            self.update(|it| (it.time_before_jump(now), it.reported_times(now)));
         TimeRange {
             earliest: now.wall.min(before_jump).min(earliest),
             latest: now.wall.max(before_jump).max(latest),
@@ -49,14 +50,14 @@ impl ClusterClock {
     /// dates that users see, which one other clock must not move into the future.
     #[must_use]
     pub fn corrected(&self, now: Now) -> Timestamp {
-        now.wall.max(self.0.lock().reported_times(now)[0])
+        now.wall.max(self.0.load().reported_times(now)[0])
     }
 
     /// Returns how far the machine's clock is ahead of the cluster's, or a negative number if it
     /// is behind. Returns 0 within the tolerance.
     #[must_use]
     pub fn error_ms(&self, now: Now) -> i64 {
-        self.0.lock().error_ms(now)
+        self.0.load().error_ms(now)
     }
 
     /// Stores the cluster's time as the controller has reported it, unless an earlier report had a
@@ -65,14 +66,30 @@ impl ClusterClock {
     /// Returns [`Self::error_ms`] if the machine's clock was right at the previous report, and is
     /// wrong now.
     pub fn set_cluster_time(&self, time: TimeRange, weight: i32, now: Now) -> Option<i64> {
-        let mut readings = self.0.lock();
-        if weight >= readings.weight {
-            readings.weight = weight;
-            readings.reported = Some([time.earliest, time.latest].map(|wall| Now { wall, ..now }));
+        self.update(|readings| {
+            if weight >= readings.weight {
+                let times = [time.earliest, time.latest];
+                readings.weight = weight;
+                readings.reported = Some(times.map(|wall| Now { wall, ..now }));
+            }
+            let error_ms = readings.error_ms(now);
+            let was_wrong = std::mem::replace(&mut readings.was_wrong, error_ms != 0);
+            (readings.was_wrong && !was_wrong).then_some(error_ms)
+        })
+    }
+
+    /// Applies `change` atomically. It runs again if another thread has changed the readings.
+    fn update<T>(&self, change: impl Fn(&mut Readings) -> T) -> T {
+        loop {
+            let before = self.0.load();
+            let mut after = **before;
+            let result = change(&mut after);
+            if after == **before
+                || Arc::ptr_eq(&self.0.compare_and_swap(&before, Arc::new(after)), &before)
+            {
+                return result;
+            }
         }
-        let error_ms = readings.error_ms(now);
-        let was_wrong = std::mem::replace(&mut readings.was_wrong, error_ms != 0);
-        (readings.was_wrong && !was_wrong).then_some(error_ms)
     }
 }
 
@@ -104,7 +121,9 @@ impl Readings {
                 return trusted.wall_at(now.instant);
             }
         }
-        (self.trusted, self.pending_jump) = (Some(now), None);
+        let is_recent = |it: &Now| now.instant.since(it.instant) < READING_INTERVAL;
+        let recent = self.trusted.filter(is_recent);
+        (self.trusted, self.pending_jump) = (recent.or(Some(now)), None);
         now.wall
     }
 }

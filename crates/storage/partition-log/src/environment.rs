@@ -44,8 +44,9 @@ pub(crate) struct DirectoryState {
     guard_handle: OnceLock<Arc<dyn File>>,
     pub(crate) checkpoints: Checkpoints,
     pending_removals: Mutex<BTreeSet<(Instant, PathBuf)>>,
-    /// Knows only this machine's time until the broker replaces it with its own.
-    pub(crate) clock: Mutex<ClusterClock>,
+    pub(crate) broker_clock: OnceLock<ClusterClock>,
+    /// Knows only this machine's time, and serves a directory that has no broker.
+    local_clock: ClusterClock,
     pub(crate) strays: StrayDirectories,
     pub(crate) departures: Departures,
     pub(crate) stamp: StampFile,
@@ -86,7 +87,8 @@ impl DirectoryState {
             guard_handle: OnceLock::new(),
             checkpoints,
             pending_removals: Mutex::default(),
-            clock: Mutex::default(),
+            broker_clock: OnceLock::new(),
+            local_clock: ClusterClock::default(),
             strays: StrayDirectories::default(),
             departures: Departures::default(),
             stamp: StampFile::default(),
@@ -272,8 +274,8 @@ impl DirectoryState {
         Ok(self.pending_removals.lock().first().map(|(at, _)| *at))
     }
 
-    pub(crate) fn clock(&self) -> ClusterClock {
-        self.clock.lock().clone()
+    pub(crate) fn clock(&self) -> &ClusterClock {
+        self.broker_clock.get().unwrap_or(&self.local_clock)
     }
 }
 

@@ -80,7 +80,7 @@ impl PartitionLog {
 
     /// Returns the clock by which the records of this log expire.
     #[must_use]
-    pub fn clock(&self) -> ClusterClock {
+    pub fn clock(&self) -> &ClusterClock {
         self.files.environment.clock()
     }
 

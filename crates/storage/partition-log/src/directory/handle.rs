@@ -19,9 +19,9 @@ pub struct DirectoryHandle {
 }
 
 impl DirectoryHandle {
-    /// Sets the clock by which the records and strays in this directory expire.
+    /// Sets the clock by which the records and strays in this directory expire, unless one is set.
     pub fn set_clock(&self, clock: ClusterClock) {
-        *self.environment.clock.lock() = clock;
+        self.environment.broker_clock.get_or_init(|| clock);
     }
 
     #[must_use]

@@ -103,7 +103,10 @@ fn delete_horizon_is_dated_by_the_latest_clock() {
     let mut fixture = CompactionFixture::new(config());
     fixture.append(&[(Some(0), None)]);
     let (earliest, latest) = (fixture.now.wall, Timestamp(fixture.now.wall.0 + 2 * DAY_MS));
-    let (clock, time) = (fixture.log().clock(), TimeRange { earliest, latest });
+    let (clock, time) = (
+        fixture.log().clock().clone(),
+        TimeRange { earliest, latest },
+    );
     clock.set_cluster_time(time, 2, fixture.now);
     for day in 0..=3 {
         (0..20).for_each(|_| fixture.append(&[(Some(1), Some("value".into()))]));
