@@ -85,6 +85,14 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
                 )],
             },
             Mutant {
+                name: "fingerprints: a log that was never checked expires",
+                edits: &[edit(
+                    "storage/partition-log/src/directory/strays/expiry.rs",
+                    "stray.is_topic_deleted &&",
+                    "!MUTATED && stray.is_topic_deleted &&",
+                )],
+            },
+            Mutant {
                 name: "fingerprints: a foreign segment expires with its host",
                 edits: &[edit(
                     "storage/partition-log/src/directory/strays/files.rs",

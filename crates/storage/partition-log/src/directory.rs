@@ -33,7 +33,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, Ordering};
 
 use environment::{Disk, Entropy};
-use types::{BrokerEpoch, DirectoryId, Instant, Now, Offset, TopicId, TopicPartition};
+use types::{BrokerEpoch, DirectoryId, Now, Offset, TopicId, TopicPartition};
 
 pub use checkpointing::CheckpointJob;
 pub use duplicates::EndPosition;
@@ -386,20 +386,6 @@ impl LogDirectory {
             topic_id,
             self.environment.clock().corrected(now),
         )
-    }
-
-    /// Schedules the removal of stray directories that are at least `kept_ms` old and may expire.
-    /// Returns how many were scheduled.
-    pub fn delete_strays(&self, now: Now, kept_ms: i64) -> Result<usize, LogError> {
-        let time = self.environment.clock().read(now);
-        let due = self
-            .environment
-            .strays
-            .take_due(self.disk(), time, kept_ms)?;
-        for path in &due {
-            self.environment.schedule_removal(path.clone(), Instant(0));
-        }
-        Ok(due.len())
     }
 
     /// Writes the checkpoints and the clean shutdown marker, and releases the directory.

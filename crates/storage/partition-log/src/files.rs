@@ -1,12 +1,13 @@
 //! Access to the files of one log through the shared file cache.
 
 use std::fmt::Write as _;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use environment::{Disk, File, OpenMode};
 use types::{Offset, TopicPartition};
 
+use crate::directory::strays::Stray;
 use crate::environment::DirectoryState;
 use crate::error::{IoContext, LogError};
 use crate::file_cache::FileKey;
@@ -19,6 +20,8 @@ pub(crate) struct LogFiles {
     pub(crate) environment: Arc<DirectoryState>,
     pub(crate) partition: TopicPartition,
     log_id: u64,
+    /// The directory, if it is not named after the partition.
+    stray_path: Option<Arc<Path>>,
 }
 
 impl LogFiles {
@@ -28,6 +31,14 @@ impl LogFiles {
             environment,
             partition,
             log_id: log,
+            stray_path: None,
+        }
+    }
+
+    pub(crate) fn of_stray(environment: Arc<DirectoryState>, stray: &Stray) -> Self {
+        Self {
+            stray_path: Some(stray.path.as_path().into()),
+            ..Self::new(environment, stray.name.clone())
         }
     }
 
@@ -38,6 +49,9 @@ impl LogFiles {
     pub(crate) fn directory(&self) -> PathBuf {
         // Leave room for a file name. Startup builds several paths for each log.
         const NAME_BYTES: usize = 64;
+        if let Some(path) = &self.stray_path {
+            return path.to_path_buf();
+        }
         let (parent, topic) = (&self.environment.path, self.partition.topic.as_str());
         let mut path = PathBuf::with_capacity(parent.as_os_str().len() + topic.len() + NAME_BYTES);
         path.push(parent);

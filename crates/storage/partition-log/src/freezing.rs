@@ -67,7 +67,10 @@ impl PartitionLog {
                 false => self.protect_files(&sizes),
             }
         };
-        self.exists && check().is_err()
+        match self.exists {
+            true => check().is_err(),
+            false => self.protect_directory().is_err(),
+        }
     }
 
     /// Freezes the log if a segment file has records that the log does not know (blocking). `sizes`

@@ -149,7 +149,7 @@ impl Replicas {
         let is_pinned = disposal == Disposal::Keep;
         log.record_removal();
         // No leader can confirm records that this log has never read.
-        if log.protect_directory().is_err() || log.may_have_unknown_records() {
+        if log.may_have_unknown_records() {
             return log.mark_stray(now);
         }
         // Even without records, a pinned log may be the only one that knows the next offset.

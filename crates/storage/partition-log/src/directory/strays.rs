@@ -7,6 +7,7 @@
 //!
 //! An operator may delete a stray directory while the broker runs.
 
+mod expiry;
 mod files;
 mod reinstatement;
 mod removal;
@@ -17,7 +18,7 @@ use std::sync::atomic::AtomicBool;
 
 use environment::Disk;
 use fail_stop::Mutex;
-use types::{Now, Offset, TimeRange, Timestamp, TopicId, TopicPartition};
+use types::{Now, Offset, Timestamp, TopicId, TopicPartition};
 
 pub(super) use files::STATE_FILE;
 pub use files::{Stray, StrayTail, TailCause, read_segments};
@@ -156,23 +157,6 @@ impl StrayDirectories {
             stored = stored.and(self.store_once(disk, stray));
         }
         stored
-    }
-
-    /// Takes the strays that expire and are at least `kept_ms` old, and returns their paths.
-    pub(super) fn take_due(
-        &self,
-        disk: &dyn Disk,
-        time: TimeRange,
-        kept_ms: i64,
-    ) -> Result<Vec<PathBuf>, LogError> {
-        for mut stray in self.find(disk, |it| it.since.is_none()) {
-            stray.since = Some(time.latest);
-            self.store(disk, stray)?;
-        }
-        let is_old = |since: Timestamp| time.earliest.0.saturating_sub(since.0) >= kept_ms;
-        let strays = &mut self.state.lock().strays;
-        let due = strays.extract_if(.., |it| it.expires && it.since.is_some_and(is_old));
-        Ok(due.map(|it| it.path).collect())
     }
 
     /// Reserves space for a tail, so that all tails take at most `limit` bytes. Returns the

@@ -125,26 +125,21 @@ fn stray_is_dated_by_the_clocks_of_most_nodes() {
 }
 
 #[test]
-fn log_that_cannot_be_checked_expires_as_a_stray() {
-    let fixture = &mut flushed_log(40);
-    let now = fixture.now;
-    fixture.disk.limit_descriptors(1);
-    assert!(fixture.log().delete(now).is_err());
-    assert!(fixture.directory().mark_strays_removed(TOPIC, now).is_err());
-    fixture.disk.limit_descriptors(0);
-    assert_eq!(fixture.directory().delete_strays(now, 1).unwrap(), 0);
-    assert_eq!(fixture.directory().delete_strays(now, 0).unwrap(), 1);
-}
-
-#[test]
-fn deletion_keeps_a_segment_that_replaces_a_shortened_one() {
-    let fixture = &mut flushed_log(40);
-    let now = fixture.now;
-    let path = log_path().join(format!("{:020}.log", 0));
-    fixture.disk.set_content(&path, vec![0; 10]);
-    fixture.log().isolate_missing_files(now).unwrap();
-    let foreign = other_log(60).disk.content(&path);
-    fixture.disk.set_content(&path, foreign[..300].to_vec());
-    fixture.log().delete(now).unwrap();
-    assert_eq!(count_kept_strays(fixture), 1);
+fn log_that_cannot_be_checked_is_checked_before_it_expires() {
+    for is_foreign in [false, true] {
+        let fixture = &mut flushed_log(40);
+        let now = fixture.now;
+        if is_foreign {
+            copy_segment(&other_log(60), fixture, 0);
+        }
+        fixture.disk.limit_descriptors(1);
+        assert!(fixture.log().delete(now).is_err());
+        assert!(fixture.directory().mark_strays_removed(TOPIC, now).is_err());
+        assert!(fixture.directory().delete_strays(now, 0).is_err());
+        fixture.disk.limit_descriptors(0);
+        assert_eq!(fixture.directory().delete_strays(now, 1).unwrap(), 0);
+        let deleted = fixture.directory().delete_strays(now, 0).unwrap();
+        assert_eq!(deleted, usize::from(!is_foreign));
+        assert_eq!(count_kept_strays(fixture), usize::from(is_foreign));
+    }
 }
