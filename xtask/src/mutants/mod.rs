@@ -42,6 +42,7 @@ mod transactions;
 mod tree;
 mod unexpected_files;
 mod voters;
+mod zookeeper_tools;
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::mpsc;

@@ -158,6 +158,11 @@ pub(crate) enum FollowUp {
     Activated,
     /// The balancer's steps are committed, or were dropped as stale.
     BalancerStepsDecided,
+    /// Another program's change of a znode is committed, or was rejected with `error`.
+    ExternalRequestDecided {
+        path: String,
+        error: Option<Text>,
+    },
 }
 
 /// A pass over all partitions that elects leaders in batches.

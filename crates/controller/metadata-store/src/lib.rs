@@ -30,8 +30,8 @@ pub use embedded::{
 };
 pub use memory::{Memory, MemoryFaults};
 pub use store::{
-    CommittedBatch, Effects, FetchedLog, LogFetch, SessionEpoch, Store, StoreEvent, Ticket,
-    TrackedReplica,
+    CommittedBatch, Effects, ExternalRequest, FetchedLog, LogFetch, RequestedChange, SessionEpoch,
+    Store, StoreEvent, Ticket, TrackedReplica,
 };
 pub use zookeeper::{
     BrokerAddress, ImportBlocker, ImportPlan, SkippedZnodes, ZnodeTree, Zookeeper,

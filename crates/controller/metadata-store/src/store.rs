@@ -1,14 +1,18 @@
 //! The [`Store`] trait, and the events that a store reports to the controller.
 
+use std::collections::BTreeMap;
 use std::fmt::Debug;
 use std::io;
+use std::sync::Arc;
 
 use bytes::Bytes;
 use codec::Records;
 use environment::{CallError, CallId, JobId, Output, Response, ZookeeperEvent};
-use metadata::{Position, Record};
+use metadata::{ConfigResource, Position, Record};
 use quorum_core::{FetchPlan, LogPosition};
-use types::{BrokerEpoch, BrokerId, ControllerEpoch, DirectoryId, Instant, Now, Offset, Timestamp};
+use types::{
+    BrokerEpoch, BrokerId, ControllerEpoch, DirectoryId, Instant, Now, Offset, Timestamp, TopicId,
+};
 
 /// Identifies a commit. The controller chooses the value.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
@@ -82,6 +86,26 @@ pub enum StoreEvent {
         epoch: ControllerEpoch,
         leader: Option<BrokerId>,
     },
+    /// The controller must decide on this request, and then call [`Store::on_request_decided`].
+    ExternalRequest(ExternalRequest),
+}
+
+/// A change that another program has requested by writing to the store.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct ExternalRequest {
+    /// The znode that was written.
+    pub path: String,
+    pub change: RequestedChange,
+}
+
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum RequestedChange {
+    AlterConfig {
+        resource: ConfigResource,
+        /// The new value of each changed key. `None` deletes it.
+        values: BTreeMap<Arc<str>, Option<Arc<str>>>,
+    },
+    DeleteTopic(TopicId),
 }
 
 /// Source of the epoch for a broker's next registration.
@@ -235,6 +259,10 @@ pub trait Store: Send + Debug {
     fn rejection_reason(&self, _records: &[Record]) -> Option<String> {
         None
     }
+
+    /// Completes the [`ExternalRequest`] for `path`. The store undoes whatever the other program
+    /// has written and the controller has not committed.
+    fn on_request_decided(&mut self, _now: Now, _path: String) {}
 
     /// Returns the source of the epoch that `broker` would get if it registered now.
     fn session_epoch(&self, _broker: BrokerId) -> SessionEpoch {

@@ -79,3 +79,4 @@ mod wrong_backups;
 mod wrong_clocks;
 mod wrong_volumes;
 mod zookeeper;
+mod zookeeper_tools;

@@ -187,6 +187,10 @@ fn slow_follower_that_keeps_fetching_has_lagged() {
             until: fixture.now() + Duration::from_secs(5),
         });
         fixture.run_for_secs(15);
+        // The timelines agree only once the slow node's events have reached the others.
+        let simulation = &mut fixture.cluster.simulation;
+        simulation.set_slowness(process, Duration::ZERO);
+        fixture.run_for_secs(10);
         let incident = find(&fixture, Cause::FollowerLagged, Some(2));
         assert_eq!(incident.changes[0].left_isr(), [3]);
     }

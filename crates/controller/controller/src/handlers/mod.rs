@@ -9,6 +9,7 @@ mod configs;
 mod delegation_tokens;
 mod describe;
 mod envelope;
+mod external;
 pub(crate) mod internal;
 mod metadata_log;
 mod partitions;

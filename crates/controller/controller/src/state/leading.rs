@@ -115,6 +115,15 @@ impl State {
                         .push(Box::new(SweepPartitions(sweep)), now.instant);
                 }
                 FollowUp::BalancerStepsDecided => self.balancer.on_steps_decided(now.instant),
+                FollowUp::ExternalRequestDecided { path, error } => {
+                    match error {
+                        None => tracing::info!(path, "applied another program's change of a znode"),
+                        Some(error) => tracing::error!(
+                            "undoing another program's change of the znode {path}: {error}"
+                        ),
+                    }
+                    self.store.as_store_mut().on_request_decided(now, path);
+                }
                 FollowUp::Activated => {
                     self.term_epoch = self.active_epoch;
                     self.balancer.warn_if_file_mode_is_ignored();

@@ -70,6 +70,9 @@ impl State {
                 self.driver.on_unknown_outcome(ticket, effects)
             }
             StoreEvent::Session { broker, up } => self.on_session_changed(now, broker, up),
+            StoreEvent::ExternalRequest(request) => {
+                self.driver.push(Box::new(request), now.instant);
+            }
             StoreEvent::LeaderChanged { epoch, leader } => {
                 self.on_leader_changed(now, epoch, leader, effects)
             }

@@ -82,7 +82,9 @@ impl InstanceView {
                     );
                     view.check_outcome(*ticket, event, next);
                 }
-                StoreEvent::Session { .. } | StoreEvent::LeaderChanged { .. } => {}
+                StoreEvent::Session { .. }
+                | StoreEvent::LeaderChanged { .. }
+                | StoreEvent::ExternalRequest(_) => {}
                 StoreEvent::Snapshot {
                     last_offset,
                     records,

@@ -1,7 +1,8 @@
 //! Picks up changes made by external tools.
 //!
-//! Kafka's tools can write ACLs, users and quotas directly to ZooKeeper. The active controller
-//! watches these znodes and converts each change into metadata records for the brokers.
+//! Kafka's tools can write the shared znodes directly. The active controller watches them. It
+//! converts a change of ACLs, users or quotas into metadata records, and treats any other change as
+//! a request (see [`super::external_requests`]).
 
 use environment::{Operation, OperationResponse, ZookeeperError};
 use types::Now;
@@ -10,21 +11,21 @@ use super::operations::{OperationPurpose, describe_failure};
 use super::znodes::shared::SharedZnode;
 use super::znodes::{ReadScope, paths, read_scope};
 use super::{Role, Zookeeper};
-use crate::Effects;
+use crate::{Effects, StoreEvent};
 
 type Result = std::result::Result<OperationResponse, ZookeeperError>;
 
 impl Zookeeper {
     /// Watches the shared znodes for the lifetime of the connection.
     pub(super) fn watch_shared(&mut self, effects: &mut Effects) {
-        for path in paths::SHARED_PATHS {
+        for path in paths::shared_roots() {
             self.watch_subtree(path, effects);
         }
     }
 
     /// Re-reads all shared znodes to find changes made while the node was disconnected.
     pub(super) fn refresh_all_shared(&mut self, effects: &mut Effects) {
-        for root in paths::SHARED_PATHS {
+        for root in paths::shared_roots() {
             self.list_shared(root, effects);
         }
     }
@@ -65,7 +66,18 @@ impl Zookeeper {
             }
         };
         if let Role::Active(active) = &mut self.role {
-            active.observe_shared_znode(path, znode);
+            active.observe_shared_znode(now.instant, path, znode);
+            self.send_queued_writes(now, effects);
+        }
+    }
+
+    pub(super) fn report_due_requests(&mut self, now: Now, effects: &mut Effects) {
+        if let Role::Active(active) = &mut self.role
+            && active.requests.next_deadline() <= now.instant
+        {
+            let due = (active.requests).take_due(now.instant, &active.image, &active.shared);
+            let events = due.into_iter().map(StoreEvent::ExternalRequest);
+            effects.events.extend(events);
             self.send_queued_writes(now, effects);
         }
     }

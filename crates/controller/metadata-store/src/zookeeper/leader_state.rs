@@ -8,17 +8,19 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use environment::{Write, ZookeeperError};
 use metadata::{Image, Position, Record, Topic, replay};
-use types::{ControllerEpoch, Now, Offset, Timestamp, TopicId};
+use types::{ControllerEpoch, Instant, Now, Offset, Timestamp, TopicId};
 
 use super::chunks::{Chunk, PlanningState, UNSPLITTABLE_WRITE_BYTES_MAX, split_index};
+use super::external_requests::ExternalRequests;
 use super::notifications::OldNotifications;
 use super::served_log::ServedLog;
 use super::znodes::shared::{
-    AclIdGenerator, SharedZnode, SharedZnodes, is_shared, reconcile_znode, rejection_reason,
+    AclIdGenerator, SharedZnode, SharedZnodes, is_request, is_shared, reconcile_znode,
+    rejection_reason,
 };
 use super::znodes::{
-    ExistingPaths, ReadScope, WritePlan, ZnodeCache, content, migrate_legacy_security_znodes,
-    missing_partitions, paths, read_scope, topic_cleanup,
+    ExistingPaths, ReadScope, WritePlan, ZnodeCache, content, is_deleted,
+    migrate_legacy_security_znodes, missing_partitions, paths, read_scope, topic_cleanup,
 };
 use crate::{Effects, StoreEvent, Ticket};
 
@@ -97,11 +99,12 @@ pub(super) struct LeaderState {
     /// The metadata image after all writes sent so far.
     pub(super) image: Image,
     existing_paths: ExistingPaths,
-    /// The ACL, user and quota znodes after all writes sent so far.
+    /// The shared znodes after all writes sent so far.
     pub(super) shared: SharedZnodes,
     acl_ids: AclIdGenerator,
-    /// Shared znodes changed by an external tool. `None` marks a deleted znode.
+    /// ACL, user and quota znodes changed by an external tool. `None` marks a deleted znode.
     external_changes: BTreeMap<String, Option<SharedZnode>>,
+    pub(super) requests: ExternalRequests,
     pub(super) old_notifications: OldNotifications,
     commits: VecDeque<PendingCommit>,
     /// Outcomes of commits that could not be written, waiting to be reported.
@@ -134,8 +137,8 @@ impl LeaderState {
         records: &[Record],
     ) -> Self {
         let start = log_start(term.epoch);
-        let below_topics = format!("{}/", paths::TOPICS);
-        let cached = cache.keys().filter(|path| !path.starts_with(&below_topics));
+        let cached = (cache.keys())
+            .filter(|path| paths::below(path, paths::TOPICS).is_none() && !is_shared(path));
         let mut existing: ExistingPaths = cached.cloned().collect();
         // The other initial znodes are in the cache, unless they have been deleted.
         let unread = paths::INITIAL_ZNODES
@@ -143,22 +146,24 @@ impl LeaderState {
             .filter(|path| read_scope(path) == ReadScope::Nothing);
         existing.extend(unread.map(str::to_owned));
         let all: BTreeSet<String> = cache.keys().cloned().collect();
-        let below_deletions = format!("{}/", paths::DELETIONS);
-        let marked = cache
-            .keys()
-            .filter_map(|path| path.strip_prefix(&below_deletions));
+        let marked = (cache.keys()).filter_map(|path| paths::below(path, paths::DELETIONS));
         let mut cleanups: VecDeque<WritePlan> = VecDeque::new();
-        for topic in marked {
+        for topic in marked.filter(|topic| is_deleted(cache, topic)) {
             cleanups.extend(split_cleanup(topic_cleanup(topic, &all)));
         }
         let missing = missing_partitions(&image, cache, term.epoch);
         cleanups.extend(missing.into_iter().map(WritePlan::from));
-        let mut shared = SharedZnodes::from_cache(cache);
-        cleanups.extend(migrate_legacy_security_znodes(cache, &image, &mut shared));
+        let shared = SharedZnodes::from_cache(cache);
+        cleanups.extend(migrate_legacy_security_znodes(
+            cache,
+            &image,
+            shared.clone(),
+        ));
         Self {
             shared,
             acl_ids: AclIdGenerator::resume(term.epoch, &image),
             external_changes: BTreeMap::new(),
+            requests: ExternalRequests::find(cache, now.instant),
             old_notifications: OldNotifications::new(now.instant),
             log: ServedLog::new(start, term.epoch, now.wall, records),
             previous_log_end: (cache.get(paths::HIGHWATER_ROOT))
@@ -207,7 +212,10 @@ impl LeaderState {
 
     /// Plans the next write, if any. It contains as many queued records as fit, in order.
     pub(super) fn plan_next_write(&mut self, now: Now) -> Option<InFlightWrite> {
-        if let Some(planned) = self.cleanups.pop_front() {
+        let cleanup = self.cleanups.pop_front();
+        let repair = || self.requests.plan_repair(&self.image, &self.shared);
+        if let Some(planned) = cleanup.or_else(repair) {
+            self.shared.apply(&planned.shared);
             return Some(self.begin_write(now, Vec::new(), planned, WriteOrigin::Controller));
         }
         let mut commits = self.commits.iter();
@@ -258,11 +266,24 @@ impl LeaderState {
     }
 
     /// Records the current content of a shared znode. `None` means that it does not exist.
-    pub(super) fn observe_shared_znode(&mut self, path: String, znode: Option<SharedZnode>) {
+    pub(super) fn observe_shared_znode(
+        &mut self,
+        now: Instant,
+        path: String,
+        znode: Option<SharedZnode>,
+    ) {
         let touches_path = |write: &Write| write.path() == path;
         let mut in_flight = self.in_flight.iter();
         // If an in-flight write touches the znode, it is read again after that write.
-        if !in_flight.any(|sent| sent.writes.iter().any(touches_path)) {
+        if in_flight.any(|sent| sent.writes.iter().any(touches_path)) {
+            return;
+        }
+        if self.shared.get(&path) == znode.as_ref() {
+            self.external_changes.remove(&path);
+        } else if is_request(&path) {
+            self.shared.set(path.clone(), znode);
+            self.requests.on_changed(now, path);
+        } else {
             self.external_changes.insert(path, znode);
         }
     }
@@ -287,9 +308,6 @@ impl LeaderState {
     fn plan_external_changes(&mut self, now: Now) -> Option<InFlightWrite> {
         let mut records = Vec::new();
         for (path, znode) in std::mem::take(&mut self.external_changes) {
-            if self.shared.get(&path) == znode.as_ref() {
-                continue;
-            }
             let data = znode.as_ref().map(|node| &*node.data).unwrap_or_default();
             let security = self.image.security_and_quotas();
             match reconcile_znode(&path, data, security, &mut self.acl_ids) {
@@ -351,13 +369,7 @@ impl LeaderState {
         if !planned.removed.is_empty() || !planned.marked_for_deletion.is_empty() {
             self.existing_paths.retain(|path| !is_removed(path));
         }
-        let marks: BTreeSet<_> = planned
-            .marked_for_deletion
-            .iter()
-            .map(|topic| paths::deletion(topic))
-            .collect();
-        self.existing_paths
-            .extend(planned.created.difference(&marks).cloned());
+        self.existing_paths.extend(planned.created.iter().cloned());
         self.existing_paths.extend(planned.parents.iter().cloned());
         self.shared.apply(&planned.shared);
         self.image = image;
@@ -461,20 +473,13 @@ impl LeaderState {
     }
 }
 
+/// Returns whether `path` is the znode of one of `topics` under `/highwater`, or a child of it.
 fn belongs_to_topics(path: &str, topics: &[String]) -> bool {
-    let roots = [paths::TOPIC_EXTRAS, paths::TOPIC_CONFIGS];
-    topics.iter().any(|topic| {
-        roots.iter().any(|root| {
-            let rest = path
-                .strip_prefix(root)
-                .and_then(|rest| rest.strip_prefix('/'));
-            let rest = rest.and_then(|rest| rest.strip_prefix(topic.as_str()));
-            rest.is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
-        })
-    })
+    let name = paths::below(path, paths::TOPIC_EXTRAS).and_then(|rest| rest.split('/').next());
+    topics.iter().any(|topic| name == Some(topic))
 }
 
-/// Returns the paths of a topic's existing znodes.
+/// Returns the paths of a topic's existing znodes, except shared ones.
 fn topic_paths(topic: &Topic, existing: &ExistingPaths) -> BTreeSet<String> {
     let name = topic.name.as_str();
     let mut parts: BTreeSet<_> = existing

@@ -14,6 +14,7 @@ mod commits;
 mod election;
 mod export;
 mod external_changes;
+mod external_requests;
 mod handover;
 mod id_conflict;
 mod import;
@@ -372,6 +373,12 @@ impl Store for Zookeeper {
         }
     }
 
+    fn on_request_decided(&mut self, now: Now, path: String) {
+        if let Role::Active(active) = &mut self.role {
+            active.requests.on_decided(now.instant, path);
+        }
+    }
+
     fn previous_log_end(&self) -> Option<Position> {
         match &self.role {
             Role::Active(active) => active.previous_log_end,
@@ -405,6 +412,7 @@ impl Store for Zookeeper {
         }
         if self.connected {
             self.delete_old_notifications(now, effects);
+            self.report_due_requests(now, effects);
         }
     }
 
@@ -421,14 +429,16 @@ impl Store for Zookeeper {
             true => Instant::NEVER,
             false => self.session_deadline,
         };
-        let old_notifications = match &self.role {
-            Role::Active(active) if self.connected => active.old_notifications.next_scan_at,
+        let active_deadline = match &self.role {
+            Role::Active(active) if self.connected => {
+                (active.old_notifications.next_scan_at).min(active.requests.next_deadline())
+            }
             _ => Instant::NEVER,
         };
         let other_deadline = self
             .reread_controller_at
             .min(self.id_conflict_deadline)
-            .min(old_notifications);
+            .min(active_deadline);
         elect_at.min(session_deadline).min(other_deadline)
     }
 }

@@ -21,7 +21,7 @@ impl Zookeeper {
         }
     }
 
-    /// Removes the watches on znodes that only the controller changes.
+    /// Removes all watches of the cache except those on shared znodes.
     pub(super) fn stop_caching(&mut self, effects: &mut Effects) {
         for path in paths::WATCHED_PATHS {
             let path = path.to_owned();

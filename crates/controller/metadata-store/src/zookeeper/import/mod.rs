@@ -109,7 +109,12 @@ pub fn plan_import(tree: &ZnodeTree) -> Result<ImportPlan, Vec<ImportBlocker>> {
     let controller_epoch = ok_or_collect(&mut blockers, controller_epoch(tree));
     check_cluster_stopped(tree, &mut blockers);
     let epoch = controller_epoch.unwrap_or(ControllerEpoch(i32::MAX));
-    let cache: ZnodeCache = tree.clone();
+    let mut cache: ZnodeCache = tree.clone();
+    let pending_deletions = child_names(tree, paths::DELETIONS);
+    // Kafka may already have deleted some of their logs.
+    for topic in &pending_deletions {
+        cache.entry(paths::deletion(topic)).or_default().0 = content::COMMITTED_DELETION;
+    }
     let (records, malformed) = read_records_lenient(&cache, epoch);
     blockers.extend(malformed.into_iter().map(ImportBlocker::from));
     let position = Position {
@@ -134,7 +139,7 @@ pub fn plan_import(tree: &ZnodeTree) -> Result<ImportPlan, Vec<ImportBlocker>> {
         cluster_id,
         controller_epoch,
         is_imported: tree.contains_key(paths::COMMIT),
-        pending_deletions: child_names(tree, paths::DELETIONS),
+        pending_deletions,
         skipped: skipped_znodes(tree),
         image,
         writes: Vec::new(),
@@ -355,7 +360,12 @@ fn import_writes(tree: &ZnodeTree, plan: &ImportPlan) -> Vec<Vec<Write>> {
         let registration = registrations::kafka_placeholder(broker);
         (!tree.contains_key(&path)).then(|| create(path, registration))
     });
-    let all: Vec<Write> = initial_znodes.chain(brokers).collect();
+    let deletions = plan.pending_deletions.iter().map(|topic| Write::Set {
+        path: paths::deletion(topic),
+        data: content::COMMITTED_DELETION,
+        version: None,
+    });
+    let all: Vec<Write> = initial_znodes.chain(brokers).chain(deletions).collect();
     let mut writes: Vec<Vec<Write>> = all
         .chunks(CREATIONS_PER_WRITE_MAX)
         .map(<[Write]>::to_vec)

@@ -178,7 +178,7 @@ impl MigrationDriver {
         status: Status,
         effects: &mut Effects,
     ) -> Step {
-        let security = paths::SHARED_PATHS.into_iter();
+        let security = paths::SECURITY_PATHS.into_iter();
         let (loader, reads) = match purpose {
             LoadPurpose::Prepare => TreeLoader::new(security.chain([paths::FEATURES])),
             LoadPurpose::Copy | LoadPurpose::Restore => TreeLoader::new(paths::metadata_roots()),

@@ -456,6 +456,10 @@ pub(crate) fn read_config(data: &[u8]) -> ParseResult<Config> {
     Ok(config)
 }
 
+/// The data of `/admin/delete_topics/T` once the deletion is committed. Tools leave it empty.
+pub(crate) const COMMITTED_DELETION: Bytes =
+    Bytes::from_static(br#"{"version":1,"committed":true}"#);
+
 /// Encodes `/latest_producer_id_block`.
 pub(crate) fn encode_producer_ids(broker: i32, first: i64, next: i64) -> Bytes {
     json_bytes(&json!({

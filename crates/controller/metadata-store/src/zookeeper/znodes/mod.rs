@@ -18,7 +18,9 @@ mod write;
 #[cfg(test)]
 mod tests;
 
-pub(crate) use read::{ReadScope, ZnodeCache, read_records, read_records_lenient, read_scope};
+pub(crate) use read::{
+    ReadScope, ZnodeCache, is_deleted, read_records, read_records_lenient, read_scope,
+};
 pub(crate) use write::{
     ExistingPaths, ImageChange, WritePlan, migrate_legacy_security_znodes, missing_partitions,
     plan_writes, topic_cleanup,

@@ -101,34 +101,31 @@ pub fn secure_access(chroot: &str) -> AclPolicy {
     }
 }
 
-/// Paths that a standby watches and reads recursively.
-pub(crate) const WATCHED_PATHS: [&str; 6] = [
-    TOPICS,
-    TOPIC_CONFIGS,
-    BROKER_CONFIGS,
-    DELETIONS,
-    PRODUCER_IDS,
-    HIGHWATER_ROOT,
-];
-/// Paths of ACLs, users and quotas. The active controller watches them too, because Kafka's tools
-/// change them directly.
-pub(crate) const SHARED_PATHS: [&str; 5] = [
+/// Paths that only a standby watches.
+pub(crate) const WATCHED_PATHS: [&str; 3] = [TOPICS, PRODUCER_IDS, HIGHWATER_ROOT];
+/// Paths of ACLs, users and quotas.
+pub(crate) const SECURITY_PATHS: [&str; 5] = [
     ACLS,
     EXTENDED_ACLS,
     USER_CONFIGS,
     CLIENT_CONFIGS,
     IP_CONFIGS,
 ];
+/// Paths below which a write by another program is a request to the controller.
+pub(crate) const REQUEST_PATHS: [&str; 3] = [TOPIC_CONFIGS, BROKER_CONFIGS, DELETIONS];
 /// Parents of the change notifications that Kafka-compatible readers watch.
 pub(crate) const NOTIFICATION_PATHS: [&str; 3] =
     [ACL_CHANGES, EXTENDED_ACL_CHANGES, CONFIG_CHANGES];
+
+/// Returns the paths that the active controller watches too, because Kafka's tools change them.
+pub(crate) fn shared_roots() -> impl Iterator<Item = &'static str> {
+    SECURITY_PATHS.into_iter().chain(REQUEST_PATHS)
+}
 
 /// Returns the paths at which a recursive read of all metadata starts.
 pub(crate) fn metadata_roots() -> impl Iterator<Item = &'static str> {
     let roots = [
         TOPICS,
-        TOPIC_CONFIGS,
-        BROKER_CONFIGS,
         DELETIONS,
         PRODUCER_IDS,
         BROKERS,
@@ -140,8 +137,13 @@ pub(crate) fn metadata_roots() -> impl Iterator<Item = &'static str> {
     ];
     roots
         .into_iter()
-        .chain(SHARED_PATHS)
+        .chain(SECURITY_PATHS)
         .chain(config_parents())
+}
+
+/// Returns the part of `path` below `root`, or `None` if it is not below it.
+pub(crate) fn below<'a>(path: &'a str, root: &str) -> Option<&'a str> {
+    path.strip_prefix(root)?.strip_prefix('/')
 }
 
 pub(crate) fn broker_id(broker: BrokerId) -> String {
@@ -170,6 +172,10 @@ pub(crate) fn topic_extras(topic: &str) -> String {
 
 pub(crate) fn partition_extras(topic: &str, partition: PartitionIndex) -> String {
     format!("{TOPIC_EXTRAS}/{topic}/{partition}")
+}
+
+pub(crate) fn topic_config(topic: &str) -> String {
+    format!("{TOPIC_CONFIGS}/{topic}")
 }
 
 pub(crate) fn deletion(topic: &str) -> String {
@@ -210,10 +216,10 @@ pub(crate) fn config_parents() -> impl Iterator<Item = &'static str> {
 
 pub(crate) fn config(resource: &ConfigResource) -> Option<String> {
     let parent = config_parent(resource.resource_type)?;
-    let name = if resource.name.is_empty() {
-        DEFAULT_ENTITY.to_owned()
-    } else {
-        escape(&resource.name)
+    let name = match resource.resource_type {
+        _ if resource.name.is_empty() => DEFAULT_ENTITY.to_owned(),
+        ConfigResourceType::TOPIC => sanitize(&resource.name),
+        _ => escape(&resource.name),
     };
     Some(format!("{parent}/{name}"))
 }

@@ -82,9 +82,20 @@ fn children<'a>(
     })
 }
 
-/// Returns whether a topic exists and is not marked for deletion.
 fn has_topic(cache: &ZnodeCache, name: &str) -> bool {
-    cache.contains_key(&paths::topic(name)) && !cache.contains_key(&paths::deletion(name))
+    cache.contains_key(&paths::topic(name)) && !is_deleted(cache, name)
+}
+
+/// Returns whether a topic has a deletion marker that is more than a request: the deletion is
+/// committed, or a part of the topic is already gone.
+pub(crate) fn is_deleted(cache: &ZnodeCache, name: &str) -> bool {
+    let is_complete = || {
+        let (_, assignments) = content::read_topic(&cache.get(&paths::topic(name))?.0).ok()?;
+        let mut indexes = assignments.into_keys().map(PartitionIndex);
+        Some(indexes.all(|index| cache.contains_key(&paths::state(name, index))))
+    };
+    let marker = cache.get(&paths::deletion(name));
+    marker.is_some_and(|(it, _)| *it == content::COMMITTED_DELETION || is_complete() != Some(true))
 }
 
 fn parse_broker_id(path: &str, name: &str) -> Result<BrokerId, MalformedZnode> {
@@ -254,7 +265,7 @@ impl TreeReader<'_> {
     /// Disables the retention of a topic whose settings are lost. It may have been compacted, or
     /// had a longer retention than the default.
     fn check_topic_config(&mut self, topic: &str) {
-        let path = format!("{}/{topic}", paths::TOPIC_CONFIGS);
+        let path = paths::topic_config(topic);
         if self.cache.contains_key(&path) {
             return;
         }
@@ -345,7 +356,7 @@ impl TreeReader<'_> {
     }
 
     fn restore_source(&self, topic: &str) -> Option<RestoreSource> {
-        let path = format!("{}/{topic}", paths::TOPIC_CONFIGS);
+        let path = paths::topic_config(topic);
         let config = content::read_config(&self.cache.get(&path)?.0).ok()?;
         RestoreSource::parse(config.get(RestoreSource::KEY)?)
     }

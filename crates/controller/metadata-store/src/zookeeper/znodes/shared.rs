@@ -1,5 +1,5 @@
-//! Shared znodes: the ACLs, users and quotas that Kafka's tools may change while a controller is
-//! active.
+//! Shared znodes: the ACLs, users, quotas, configurations and deletion markers that Kafka's tools
+//! may change while a controller is active.
 //!
 //! The controller writes them conditionally on the version that it last read, so it never
 //! overwrites a change that it has not seen.
@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use bytes::Bytes;
 use environment::Write;
 use metadata::records::RemoveAccessControlEntryRecord;
-use metadata::{Image, Record, SecurityAndQuotas};
+use metadata::{Config, Image, Record, SecurityAndQuotas};
 use types::{ControllerEpoch, Uuid};
 
 use super::acls::{self, ResourcePattern};
@@ -71,20 +71,23 @@ impl AclIdGenerator {
 }
 
 fn is_under_path(path: &str, root: &str) -> bool {
-    path.strip_prefix(root)
-        .is_some_and(|rest| rest.starts_with('/'))
+    paths::below(path, root).is_some()
 }
 
 /// Returns whether Kafka's tools may change the znode while a controller is active.
 pub(crate) fn is_shared(path: &str) -> bool {
-    paths::SHARED_PATHS
-        .iter()
-        .any(|root| is_under_path(path, root))
+    paths::shared_roots().any(|root| is_under_path(path, root))
+}
+
+/// Returns whether the controller decides on an external change of the znode.
+pub(crate) fn is_request(path: &str) -> bool {
+    let mut roots = paths::REQUEST_PATHS.into_iter();
+    roots.any(|root| is_under_path(path, root))
 }
 
 impl SharedZnodes {
     pub(crate) fn from_cache(cache: &ZnodeCache) -> Self {
-        let below = paths::SHARED_PATHS.into_iter().flat_map(|root| {
+        let below = paths::shared_roots().flat_map(|root| {
             let from = cache.range(format!("{root}/")..);
             from.take_while(move |(path, _)| is_under_path(path, root))
         });
@@ -284,7 +287,7 @@ pub(crate) fn rejection_reason(
 }
 
 /// Collects the changes to shared znodes for one write.
-pub(super) struct SharedPlan<'a> {
+pub(crate) struct SharedPlan<'a> {
     shared: &'a SharedZnodes,
     /// Znodes changed so far. `None` marks a deletion.
     pub(super) changed: BTreeMap<String, Option<SharedZnode>>,
@@ -294,7 +297,7 @@ pub(super) struct SharedPlan<'a> {
 }
 
 impl<'a> SharedPlan<'a> {
-    pub(super) fn new(shared: &'a SharedZnodes) -> Self {
+    pub(crate) fn new(shared: &'a SharedZnodes) -> Self {
         Self {
             shared,
             changed: BTreeMap::new(),
@@ -319,7 +322,19 @@ impl<'a> SharedPlan<'a> {
             || existing.any(|path| self.get(path).is_some())
     }
 
-    fn write(&mut self, path: &str, data: Bytes) {
+    /// Returns the content of a configuration znode, or `None` if it is missing or malformed.
+    pub(crate) fn config(&self, path: &str) -> Option<Config> {
+        content::read_config(&self.get(path)?.data).ok()
+    }
+
+    /// Writes a configuration znode, unless it already has that content.
+    pub(crate) fn write_config(&mut self, path: &str, config: &Config) {
+        if self.config(path).as_ref() != Some(config) {
+            self.write(path, content::encode_config(Some(config)));
+        }
+    }
+
+    pub(super) fn write(&mut self, path: &str, data: Bytes) {
         let path = path.to_owned();
         let version = self.get(&path).map(|node| node.version);
         let node = SharedZnode {
@@ -342,7 +357,7 @@ impl<'a> SharedPlan<'a> {
     }
 
     /// Deletes a znode and any ancestors that are no longer needed.
-    fn delete(&mut self, path: &str) {
+    pub(crate) fn delete(&mut self, path: &str) {
         let mut path = path;
         while is_shared(path)
             && !self.has_children(path)

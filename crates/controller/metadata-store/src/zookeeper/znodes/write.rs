@@ -1,13 +1,17 @@
 //! Converts the delta between two images into znode writes.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use bytes::Bytes;
 use environment::Write;
-use metadata::{Delta, Image, PartitionRegistration, Record, Topic, TopicChange};
+use metadata::{
+    ConfigResource, ConfigResourceType, Delta, Image, PartitionRegistration, Record, Topic,
+    TopicChange,
+};
 use types::{ControllerEpoch, PartitionIndex, TopicId};
 
-use super::shared::{SharedPlan, SharedZnode, SharedZnodes, affected_subjects};
+use super::shared::{SharedPlan, SharedZnode, SharedZnodes, affected_subjects, is_shared};
 use super::{ZnodeCache, content, paths, registrations};
 
 /// Maximum partition count for deleting a topic in one write. A larger topic is first marked for
@@ -20,8 +24,8 @@ const PARTITIONS_PER_WRITE: usize = 400;
 /// Number of legacy user and ACL znodes migrated per write.
 const MIGRATIONS_PER_WRITE: usize = 500;
 
-/// Paths of existing znodes, except those under `/brokers/topics`, whose existence follows from the
-/// image.
+/// Paths of existing znodes, except shared ones and those under `/brokers/topics`, whose existence
+/// follows from the image.
 pub(crate) type ExistingPaths = BTreeSet<String>;
 
 /// A change from one image to the next.
@@ -37,7 +41,6 @@ pub(crate) struct ImageChange<'a> {
     pub(crate) incomplete_topic: Option<TopicId>,
     /// Epoch of the controller that makes the change.
     pub(crate) epoch: ControllerEpoch,
-    /// Current ACL, user and quota znodes.
     pub(crate) shared: &'a SharedZnodes,
 }
 
@@ -47,6 +50,7 @@ struct PlanBuilder<'a> {
     created: BTreeSet<String>,
     removed: BTreeSet<String>,
     writes: Vec<Write>,
+    shared: SharedPlan<'a>,
     /// Topics that are only marked for deletion.
     marked_for_deletion: Vec<String>,
     incomplete_topic: Option<TopicId>,
@@ -132,6 +136,7 @@ pub(crate) fn plan_writes(
         created: BTreeSet::new(),
         removed: BTreeSet::new(),
         writes: Vec::new(),
+        shared: SharedPlan::new(change.shared),
         marked_for_deletion: Vec::new(),
         incomplete_topic: None,
     };
@@ -177,44 +182,65 @@ pub(crate) fn plan_writes(
     }
     plan.write_producer_ids(change);
     plan.write_tokens(change.records)?;
-    let mut shared = SharedPlan::new(change.shared);
     for subject in affected_subjects(change.records, change.before)? {
-        shared.update_znode(&subject, change.after.security_and_quotas())?;
+        let security = change.after.security_and_quotas();
+        plan.shared.update_znode(&subject, security)?;
     }
-    Ok(plan.finish(shared))
+    Ok(plan.finish())
 }
 
 impl PlanBuilder<'_> {
     fn write_configs(&mut self, change: &ImageChange<'_>) -> Result<(), String> {
-        for resource in change.delta.configs.keys() {
-            let is_topic = resource.resource_type == metadata::ConfigResourceType::TOPIC;
-            if is_topic && change.after.topic(&resource.name).is_none() {
-                // The configuration was deleted together with the topic.
+        for (resource, keys) in &change.delta.configs {
+            let id_in = |image: &Image| image.topics().id_of(&resource.name);
+            let is_topic = resource.resource_type == ConfigResourceType::TOPIC;
+            let id = id_in(change.after);
+            if is_topic && (id.is_none() || id != id_in(change.before)) {
+                // The configuration was written or deleted together with the topic.
                 continue;
             }
             let path = paths::config(resource).ok_or_else(|| {
                 format!("the configuration of {resource} cannot be stored in ZooKeeper")
             })?;
-            let is_group = resource.resource_type == metadata::ConfigResourceType::GROUP;
+            let is_group = resource.resource_type == ConfigResourceType::GROUP;
             match change.after.config(resource) {
                 // Group IDs are often short-lived, so empty znodes would accumulate.
                 None if is_group => self.remove(path),
-                config => self.create_or_set(path, content::encode_config(config)),
+                config if !is_shared(&path) => {
+                    self.create_or_set(path, content::encode_config(config));
+                }
+                _ => self.write_config_keys(&path, resource, keys, change),
             }
         }
         Ok(())
     }
 
-    fn finish(mut self, mut shared: SharedPlan<'_>) -> WritePlan {
+    /// Changes only `keys`, because the others may have values on which the controller has yet to
+    /// decide.
+    fn write_config_keys(
+        &mut self,
+        path: &str,
+        resource: &ConfigResource,
+        keys: &BTreeSet<Arc<str>>,
+        change: &ImageChange<'_>,
+    ) {
+        let after = change.after.config(resource).cloned().unwrap_or_default();
+        let mut config = self.shared.config(path).unwrap_or_else(|| after.clone());
+        config.retain(|key, _| !keys.contains(key));
+        config.extend(after.into_iter().filter(|(key, _)| keys.contains(key)));
+        self.shared.write_config(path, &config);
+    }
+
+    fn finish(mut self) -> WritePlan {
+        let mut shared = WritePlan::from(self.shared);
         self.writes.append(&mut shared.writes);
         WritePlan {
-            parents: shared.parents,
-            shared: shared.changed,
             writes: self.writes,
             created: self.created,
             removed: self.removed,
             marked_for_deletion: self.marked_for_deletion,
             incomplete_topic: self.incomplete_topic,
+            ..shared
         }
     }
 
@@ -246,10 +272,11 @@ impl PlanBuilder<'_> {
                 paths::topic_extras(name),
                 content::encode_topic_extras(topic.id),
             );
-            self.create_or_set(
-                format!("{}/{name}", paths::TOPIC_CONFIGS),
-                content::encode_config(None),
-            );
+            let config = change.after.topic_config(name).cloned().unwrap_or_default();
+            self.shared
+                .write_config(&paths::topic_config(name), &config);
+            // The request was not meant for this topic.
+            self.shared.delete(&paths::deletion(name));
         } else if change.incomplete_topic != Some(topic.id)
             && diff
                 .partitions
@@ -311,8 +338,10 @@ impl PlanBuilder<'_> {
     fn remove_topic(&mut self, topic: &Topic) {
         let name = topic.name.as_str();
         let indexes: Vec<_> = topic.partitions.keys().copied().collect();
+        let marker = paths::deletion(name);
+        self.shared.delete(&paths::topic_config(name));
         if indexes.len() > ATOMIC_DELETION_PARTITIONS_MAX {
-            self.create_or_set(paths::deletion(name), Bytes::new());
+            self.shared.write(&marker, content::COMMITTED_DELETION);
             self.marked_for_deletion.push(name.to_owned());
             return;
         }
@@ -322,7 +351,7 @@ impl PlanBuilder<'_> {
         self.delete(paths::partitions(name));
         self.delete(paths::topic(name));
         self.remove(paths::topic_extras(name));
-        self.remove(format!("{}/{name}", paths::TOPIC_CONFIGS));
+        self.shared.delete(&marker);
     }
 
     fn remove_partition(&mut self, topic: &str, index: PartitionIndex) {
@@ -362,8 +391,24 @@ impl PlanBuilder<'_> {
 
 impl From<Vec<Write>> for WritePlan {
     fn from(writes: Vec<Write>) -> Self {
+        let deleted = writes.iter().filter_map(|write| match write {
+            Write::Delete { path, .. } if is_shared(path) => Some((path.clone(), None)),
+            _ => None,
+        });
         Self {
+            shared: deleted.collect(),
             writes,
+            ..Self::default()
+        }
+    }
+}
+
+impl From<SharedPlan<'_>> for WritePlan {
+    fn from(plan: SharedPlan<'_>) -> Self {
+        Self {
+            writes: plan.writes,
+            parents: plan.parents,
+            shared: plan.changed,
             ..Self::default()
         }
     }
@@ -375,7 +420,7 @@ impl From<Vec<Write>> for WritePlan {
 pub(crate) fn migrate_legacy_security_znodes(
     cache: &ZnodeCache,
     image: &Image,
-    shared: &mut SharedZnodes,
+    mut shared: SharedZnodes,
 ) -> Vec<WritePlan> {
     let below = format!("{}/", paths::SECURITY);
     let old = cache.range(below.clone()..);
@@ -386,7 +431,7 @@ pub(crate) fn migrate_legacy_security_znodes(
         .collect();
     let mut parts = Vec::new();
     for part in old.chunks(MIGRATIONS_PER_WRITE) {
-        let mut plan = SharedPlan::new(shared);
+        let mut plan = SharedPlan::new(&shared);
         for (path, record) in part {
             let moved =
                 affected_subjects(std::slice::from_ref(record), image).and_then(|subjects| {
@@ -403,12 +448,7 @@ pub(crate) fn migrate_legacy_security_znodes(
                 Err(reason) => tracing::warn!("the znode {path} stays where it is: {reason}"),
             }
         }
-        let planned = WritePlan {
-            writes: plan.writes,
-            parents: plan.parents,
-            shared: plan.changed,
-            ..WritePlan::default()
-        };
+        let planned = WritePlan::from(plan);
         shared.apply(&planned.shared);
         parts.push(planned);
     }
@@ -468,7 +508,7 @@ pub(crate) fn topic_cleanup(topic: &str, existing: &BTreeSet<String>) -> Vec<Wri
     let roots = [
         paths::topic(topic),
         paths::topic_extras(topic),
-        format!("{}/{topic}", paths::TOPIC_CONFIGS),
+        paths::topic_config(topic),
     ];
     let mut writes = Vec::new();
     for root in roots {

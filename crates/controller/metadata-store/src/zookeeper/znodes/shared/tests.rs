@@ -304,7 +304,8 @@ fn legacy_user_znodes_are_migrated_to_kafka_paths() {
         "the legacy znode takes precedence"
     );
     let mut shared = SharedZnodes::from_cache(&before);
-    let parts = super::super::migrate_legacy_security_znodes(&before, &image, &mut shared);
+    let parts = super::super::migrate_legacy_security_znodes(&before, &image, shared.clone());
+    parts.iter().for_each(|part| shared.apply(&part.shared));
     let written: Vec<_> = parts.iter().flat_map(|part| &part.writes).collect();
     let paths: Vec<_> = written.iter().map(|write| write.path()).collect();
     let expected = ["/config/users/alice", "/config/changes/config_change_", old];

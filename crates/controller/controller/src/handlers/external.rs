@@ -1,0 +1,84 @@
+//! Requests that other programs make by writing to ZooKeeper. Each is decided as the equivalent
+//! request of a trusted client.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use metadata::{ConfigResource, Record};
+use metadata_store::{ExternalRequest, RequestedChange};
+use protocol::Text;
+use protocol::messages::delete_topics::DeleteTopicsRequest;
+use protocol::messages::delete_topics::request::DeleteTopicState;
+use protocol::messages::incremental_alter_configs::IncrementalAlterConfigsRequest;
+use protocol::messages::incremental_alter_configs::request::{
+    AlterConfigsResource, AlterableConfig,
+};
+use timeline::Trigger;
+use timeline_core::Cause;
+use types::TopicId;
+
+use crate::job::{Decide as _, DecisionContext, FollowUp, Job, JobResult};
+
+/// The first version of DeleteTopics with topic IDs.
+const DELETE_BY_ID_VERSION: i16 = 6;
+const SET: i8 = 0;
+const DELETE: i8 = 1;
+
+impl Job for ExternalRequest {
+    fn decide(&self, context: &DecisionContext<'_>) -> JobResult {
+        let (records, error) = match &self.change {
+            RequestedChange::AlterConfig { resource, values } => {
+                alter_config(context, resource, values)
+            }
+            RequestedChange::DeleteTopic(id) => delete_topic(context, *id),
+        };
+        let path = self.path.clone();
+        JobResult::without_reply(records, FollowUp::ExternalRequestDecided { path, error })
+    }
+
+    fn trigger(&self, _image: &metadata::Image) -> Trigger {
+        Trigger::new(Cause::Operator, &[])
+    }
+}
+
+fn alter_config(
+    context: &DecisionContext<'_>,
+    resource: &ConfigResource,
+    values: &BTreeMap<Arc<str>, Option<Arc<str>>>,
+) -> (Vec<Record>, Option<Text>) {
+    let configs = values.iter().map(|(key, value)| AlterableConfig {
+        name: (&**key).into(),
+        config_operation: if value.is_some() { SET } else { DELETE },
+        value: value.as_deref().map(Into::into),
+    });
+    let request = IncrementalAlterConfigsRequest {
+        resources: vec![AlterConfigsResource {
+            resource_type: resource.resource_type.0,
+            resource_name: (&*resource.name).into(),
+            configs: configs.collect(),
+        }],
+        ..Default::default()
+    };
+    // Kafka's tools write the TLS and SASL settings of brokers that are not running, and therefore
+    // cannot validate them.
+    let context = DecisionContext {
+        is_forwarded: true,
+        ..*context
+    };
+    let outcome = request.decide(1, &context);
+    let mut results = outcome.response.responses.into_iter();
+    (outcome.records, results.find_map(|it| it.error_message))
+}
+
+fn delete_topic(context: &DecisionContext<'_>, topic_id: TopicId) -> (Vec<Record>, Option<Text>) {
+    let request = DeleteTopicsRequest {
+        topics: vec![DeleteTopicState {
+            name: None,
+            topic_id,
+        }],
+        ..Default::default()
+    };
+    let outcome = request.decide(DELETE_BY_ID_VERSION, context);
+    let mut results = outcome.response.responses.into_iter();
+    (outcome.records, results.find_map(|it| it.error_message))
+}

@@ -1,0 +1,299 @@
+//! Other programs write settings and deletion markers directly to ZooKeeper.
+
+use std::collections::BTreeMap;
+
+use environment::Write;
+use environment_sim::Crash;
+use metadata::{ConfigResource, UNACCEPTED_ROLLBACK};
+use scenarios::{
+    BROKER_RESOURCE, Fixture, TOPIC, TOPIC_RESOURCE, create_topic_request, delete_topic_request,
+    seeds,
+};
+
+use crate::ledger::{assert_recovers_with, recover, setups, start_ledger, stored};
+
+type Settings = BTreeMap<String, String>;
+
+const RETENTION: &str = "retention.ms";
+const DEFAULTS: &str = "/config/brokers/<default>";
+const RETENTION_OF_20_S: &str = "log.retention.ms=20000\nlog.retention.check.interval.ms=1000\n";
+
+fn start(properties: &str) -> Fixture {
+    start_ledger(1, setups().nth(2).unwrap(), properties)
+}
+
+fn config_path(topic: &str) -> String {
+    format!("/config/topics/{topic}")
+}
+
+fn marker(topic: &str) -> String {
+    format!("/admin/delete_topics/{topic}")
+}
+
+fn read(fixture: &Fixture, path: &str) -> Option<String> {
+    let (data, _) = fixture.cluster.simulation.zookeeper().unwrap().get(path)?;
+    Some(String::from_utf8_lossy(&data).into_owned())
+}
+
+fn put(fixture: &mut Fixture, path: &str, data: &str) {
+    let (path, data) = (path.to_owned(), data.to_owned().into());
+    fixture.write_znode(match read(fixture, &path) {
+        Some(_) => Write::Set {
+            path,
+            data,
+            version: None,
+        },
+        None => Write::Create {
+            path,
+            data,
+            ephemeral: false,
+        },
+    });
+}
+
+fn delete(fixture: &mut Fixture, path: &str) {
+    let path = path.to_owned();
+    fixture.write_znode(Write::Delete {
+        path,
+        version: None,
+    });
+}
+
+fn znode_settings(fixture: &Fixture, path: &str) -> Option<Settings> {
+    let json: serde_json::Value = serde_json::from_str(&read(fixture, path)?).ok()?;
+    serde_json::from_value(json["config"].clone()).ok()
+}
+
+fn put_settings(fixture: &mut Fixture, path: &str, settings: &Settings) {
+    let json = serde_json::json!({"version": 1, "config": settings});
+    put(fixture, path, &json.to_string());
+}
+
+/// Changes one setting as Kafka's tools do.
+fn set(fixture: &mut Fixture, path: &str, key: &str, value: &str) {
+    let mut settings = znode_settings(fixture, path).unwrap_or_default();
+    settings.insert(key.into(), value.into());
+    put_settings(fixture, path, &settings);
+}
+
+fn settings_of(fixture: &Fixture, resource: &ConfigResource) -> Settings {
+    let config = fixture.image().config(resource).cloned();
+    let entries = config.into_iter().flatten();
+    Settings::from_iter(entries.map(|(key, value)| (key.to_string(), value.to_string())))
+}
+
+fn settings(fixture: &Fixture, topic: &str) -> Settings {
+    settings_of(fixture, &ConfigResource::topic(topic))
+}
+
+fn has_topic(fixture: &Fixture, topic: &str) -> bool {
+    fixture.image().topic(topic).is_some()
+}
+
+fn elect_again(fixture: &mut Fixture) {
+    let epoch = fixture.image().position().epoch;
+    delete(fixture, "/controller");
+    fixture.wait_until("a new controller", |it| {
+        it.find_image()
+            .is_some_and(|it| it.position().epoch > epoch)
+    });
+}
+
+#[test]
+fn longer_retention_from_a_tool_keeps_records() {
+    let topic = config_path(TOPIC);
+    for (path, key) in [(&*topic, RETENTION), (DEFAULTS, "log.retention.ms")] {
+        let fixture = &mut start(RETENTION_OF_20_S);
+        let epoch = fixture.image().position().epoch;
+        set(fixture, path, key, "-1");
+        fixture.run_for_secs(60);
+        assert_recovers_with(fixture, &[0]);
+        set(fixture, path, key, "1000");
+        fixture.run_for_secs(10);
+        assert_eq!(stored(fixture, 1), [0; 0]);
+        assert_eq!(fixture.image().position().epoch, epoch);
+    }
+}
+
+#[test]
+fn request_does_not_overwrite_the_pending_setting_of_a_tool() {
+    for delay_ms in [0, 100] {
+        let fixture = &mut start("");
+        set(fixture, &config_path(TOPIC), RETENTION, "-1");
+        fixture.run_for_ms(delay_ms);
+        fixture.alter_config((TOPIC_RESOURCE, TOPIC), "segment.ms", "5000");
+        fixture.run_for_secs(3);
+        let applied = settings(fixture, TOPIC);
+        assert_eq!(
+            [&applied[RETENTION], &applied["segment.ms"]],
+            ["-1", "5000"]
+        );
+        assert_eq!(znode_settings(fixture, &config_path(TOPIC)), Some(applied));
+    }
+}
+
+#[test]
+fn invalid_or_deleted_settings_of_a_tool_are_undone() {
+    let path = &config_path(TOPIC);
+    for data in [
+        Some(r#"{"version":1,"config":{"cleanup.policy":"compcat"}}"#),
+        Some(r#"{"version":1,"config":{"retention.ms":5}}"#),
+        Some("{"),
+        None,
+    ] {
+        let fixture = &mut start(RETENTION_OF_20_S);
+        fixture.alter_config((TOPIC_RESOURCE, TOPIC), RETENTION, "-1");
+        let before = settings(fixture, TOPIC);
+        match data {
+            Some(data) => put(fixture, path, data),
+            None => [path, "/config/topics"]
+                .into_iter()
+                .for_each(|it| delete(fixture, it)),
+        }
+        fixture.run_for_secs(3);
+        assert_eq!(znode_settings(fixture, path).as_ref(), Some(&before));
+        elect_again(fixture);
+        assert_eq!(settings(fixture, TOPIC), before);
+    }
+}
+
+#[test]
+fn tool_does_not_accept_a_rollback() {
+    let fixture = &mut start("");
+    fixture.stop_node(0);
+    fixture.declare_restore(0);
+    recover(fixture);
+    fixture.wait_until("a rollback", |it| it.image().has_unaccepted_rollback());
+    let mut settings = znode_settings(fixture, DEFAULTS).unwrap();
+    assert!(settings.remove(UNACCEPTED_ROLLBACK).is_some());
+    put_settings(fixture, DEFAULTS, &settings);
+    fixture.run_for_secs(3);
+    elect_again(fixture);
+    assert!(fixture.image().has_unaccepted_rollback());
+}
+
+#[test]
+fn backup_that_is_copied_over_the_znodes_is_no_request_of_a_tool() {
+    let fixture = &mut start("log.retention.check.interval.ms=100\n");
+    let path = &config_path(TOPIC);
+    let commit = read(fixture, "/highwater/commit").unwrap();
+    fixture.run_for_secs(5);
+    let epoch = fixture.image().position().epoch;
+    set(fixture, path, RETENTION, "1000");
+    for _ in 0..10 {
+        fixture.run_for_ms(500);
+        put(fixture, &config_path("other"), "");
+    }
+    assert_eq!(settings(fixture, TOPIC).get(RETENTION), None);
+    put(fixture, "/highwater/commit", &commit);
+    fixture.wait_until("a new controller", |it| {
+        let image = it.find_image();
+        let image = image.filter(|it| it.position().epoch == epoch);
+        image.is_none_or(|image| {
+            assert!(!image.topic_config(TOPIC).unwrap().contains_key(RETENTION));
+            false
+        })
+    });
+}
+
+#[test]
+fn marker_of_a_tool_deletes_a_topic_only_if_deletion_is_enabled() {
+    for (is_enabled, is_election) in [(true, false), (true, true), (false, false), (false, true)] {
+        let fixture = &mut start(&format!("delete.topic.enable={is_enabled}\n"));
+        put(fixture, &marker(TOPIC), "");
+        if is_election {
+            elect_again(fixture);
+        }
+        fixture.run_for_secs(3);
+        assert_eq!(read(fixture, &marker(TOPIC)), None);
+        assert_eq!(has_topic(fixture, TOPIC), !is_enabled);
+        match is_enabled {
+            true => assert_eq!(stored(fixture, 1), [0; 0]),
+            false => assert_recovers_with(fixture, &[0]),
+        }
+    }
+}
+
+#[test]
+fn marker_of_a_tool_spares_a_later_topic() {
+    let fixture = &mut start("");
+    put(fixture, &marker("later"), "");
+    fixture.run_for_ms(100);
+    fixture.create_topic("later", 1, &[]);
+    fixture.run_for_secs(3);
+    assert!(has_topic(fixture, "later"));
+
+    // An earlier release created topics without removing their markers.
+    (0..4).for_each(|member| fixture.cluster.crash(member, Crash::Process));
+    let backup = fixture.back_up_zookeeper().into_iter();
+    let znodes = Vec::from_iter(backup.filter(|it| it.0.starts_with("/brokers/topics/later")));
+    znodes.iter().rev().for_each(|it| delete(fixture, &it.0));
+    put(fixture, &marker("later"), "");
+    for (path, data) in znodes {
+        put(fixture, &path, &String::from_utf8_lossy(&data));
+    }
+    fixture.run_for_secs(30);
+    recover(fixture);
+    fixture.run_for_secs(3);
+    assert!(has_topic(fixture, "later"));
+    assert_eq!(read(fixture, &marker("later")), None);
+}
+
+#[test]
+fn tool_finds_the_settings_of_a_topic_with_a_leading_dot() {
+    let fixture = &mut start("");
+    fixture.create_topic(".dot", 1, &[("segment.ms", "5000")]);
+    let escaped = &config_path("%2Edot");
+    assert_eq!(read(fixture, escaped), None);
+    // An earlier release stored them under an escaped name.
+    (0..4).for_each(|member| fixture.cluster.crash(member, Crash::Process));
+    set(fixture, escaped, RETENTION, "-1");
+    fixture.run_for_secs(30);
+    recover(fixture);
+    let expected = settings(fixture, ".dot");
+    assert_eq!(expected.len(), 2);
+    assert_eq!(
+        znode_settings(fixture, &config_path(".dot")),
+        Some(expected)
+    );
+    assert_eq!(read(fixture, escaped), None);
+}
+
+#[test]
+fn znodes_and_metadata_agree_after_writes_of_a_careless_tool() {
+    const TOPICS: [&str; 3] = [TOPIC, "a", "b"];
+    for seed in seeds(3) {
+        let fixture = &mut start_ledger(seed, setups().nth(2).unwrap(), "");
+        for step in 0..60 {
+            let topic = TOPICS[fixture.random_index(3)];
+            let (path, value) = (&config_path(topic), &(1_000_000 + step).to_string());
+            let member = fixture.random_index(4);
+            match fixture.random_index(10) {
+                0 => set(fixture, path, RETENTION, value),
+                1 => set(fixture, DEFAULTS, "log.retention.ms", value),
+                2 => set(fixture, path, "segment.ms", "invalid"),
+                3 if topic != TOPIC => put(fixture, &marker(topic), ""),
+                4 if read(fixture, "/controller").is_some() => delete(fixture, "/controller"),
+                5 | 6 => drop(fixture.send_to(member, 7, &create_topic_request(topic, 1, 1))),
+                7 if topic != TOPIC => {
+                    drop(fixture.send_to(member, 6, &delete_topic_request(topic)))
+                }
+                8 => drop(fixture.try_alter_config((TOPIC_RESOURCE, topic), "flush.ms", value)),
+                _ => drop(fixture.try_alter_config((BROKER_RESOURCE, ""), "log.roll.ms", value)),
+            }
+            let pause_ms = [0, 1, 100, 1_000][fixture.random_index(4)];
+            fixture.run_for_ms(pause_ms);
+        }
+        fixture.run_for_secs(15);
+        let defaults = settings_of(fixture, &ConfigResource::all_brokers());
+        assert_eq!(znode_settings(fixture, DEFAULTS), Some(defaults));
+        for topic in TOPICS {
+            assert_eq!(read(fixture, &marker(topic)), None);
+            if has_topic(fixture, topic) {
+                let stored = znode_settings(fixture, &config_path(topic));
+                assert_eq!(stored, Some(settings(fixture, topic)), "{topic}");
+            }
+        }
+        assert_recovers_with(fixture, &[0]);
+    }
+}
