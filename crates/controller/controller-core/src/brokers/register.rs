@@ -134,7 +134,11 @@ pub enum RegistrationError {
     ReservedDirectory(DirectoryId),
     #[error("Duplicate directory ID in request: {0}")]
     DuplicateDirectory(DirectoryId),
-    #[error("Broker {1} is already registered with directory {0}")]
+    #[error(
+        "Broker {1} is already registered with directory {0}. If that directory is the original, \
+         set node.id={1} again, also in its meta.properties. If it is a copy, set log.dirs to an \
+         empty directory."
+    )]
     DirectoryOfAnotherBroker(DirectoryId, BrokerId),
     /// The broker does not support the cluster's finalized feature levels.
     #[error("{0}")]

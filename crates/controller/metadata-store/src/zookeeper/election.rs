@@ -102,14 +102,22 @@ impl Zookeeper {
         freshness: EpochRead,
         effects: &mut Effects,
     ) {
+        let highest_seen = self.highest_seen_epoch;
+        let with_remedy = |reason: String| {
+            format!(
+                "{reason}, and this node has seen {highest_seen}. To write a higher epoch, run \
+                 `highwater cluster declare-restore FILE --zookeeper-only` with this node's \
+                 properties file"
+            )
+        };
         let read = match result {
             Ok(OperationResponse::Node(data, stat)) => {
-                content::read_controller_epoch(&data).map(|epoch| (epoch, stat.version))
+                let epoch = content::read_controller_epoch(&data).map_err(with_remedy);
+                epoch.map(|epoch| (epoch, stat.version))
             }
-            Err(ZookeeperError::NoNode) => Err("it is missing".to_owned()),
+            Err(ZookeeperError::NoNode) => Err(with_remedy("it is missing".to_owned())),
             other => Err(describe_failure(&other)),
         };
-        let highest_seen = self.highest_seen_epoch;
         let read = read.and_then(|stored| {
             match stored.0 < highest_seen && freshness == EpochRead::Synced {
                 false => Ok(stored),
@@ -451,6 +459,7 @@ impl Zookeeper {
         self.report_leader(epoch, Some(self.settings.node), effects);
         effects.events.push(StoreEvent::Elected { epoch });
         self.report_sessions(effects);
+        self.list_config_changes(true, effects);
         self.send_queued_writes(now, effects);
     }
 

@@ -93,7 +93,8 @@ pub(crate) struct DeclareRestoreCommand {
     /// The broker's properties file.
     #[arg(value_name = "FILE")]
     pub(crate) file: PathBuf,
-    /// Let a cluster continue after only ZooKeeper was restored. The brokers may keep running.
+    /// Let a cluster continue after only ZooKeeper was restored, or its epoch was lost. The
+    /// brokers may keep running.
     #[arg(long)]
     pub(crate) zookeeper_only: bool,
     /// Accept log directories for which there is no backup.

@@ -159,13 +159,10 @@ fn continue_with_zookeeper(config: &BrokerConfig, output: &Output) -> Result<(),
         )));
     }
     let znode = client.read_znode(EPOCH_ZNODE).map_err(failed)?.pop_first();
-    let stored = znode.and_then(|(_, (data, stat))| {
-        let epoch: i32 = std::str::from_utf8(&data).ok()?.trim().parse().ok()?;
-        Some((epoch, stat.version))
-    });
-    let (stored, version) =
-        stored.ok_or_else(|| failed(format!("{EPOCH_ZNODE} is missing or not a number")))?;
-    if stored >= seen {
+    let version = znode.as_ref().map(|(_, (_, stat))| stat.version);
+    let stored =
+        znode.and_then(|(_, (data, _))| std::str::from_utf8(&data).ok()?.trim().parse().ok());
+    if let Some(stored) = stored.filter(|it: &i32| *it >= seen) {
         return Err(Failure::new(
             FAILED,
             format!("{EPOCH_ZNODE} is {stored}, and this broker has seen no later epoch"),
@@ -173,14 +170,25 @@ fn continue_with_zookeeper(config: &BrokerConfig, output: &Output) -> Result<(),
         ));
     }
     let raised = seen.saturating_add(EPOCH_GAP);
-    let write = Write::Set {
-        path: EPOCH_ZNODE.to_owned(),
-        data: raised.to_string().into(),
-        version: Some(version),
+    let (path, data) = (EPOCH_ZNODE.to_owned(), raised.to_string().into());
+    let write = match version {
+        Some(_) => Write::Set {
+            path,
+            data,
+            version,
+        },
+        None => Write::Create {
+            path,
+            data,
+            ephemeral: false,
+        },
     };
     client.write(vec![write]).map_err(failed)?;
     client.close();
-    let text = format!("raised {EPOCH_ZNODE} from {stored} to {raised}");
+    let text = match stored {
+        Some(stored) => format!("raised {EPOCH_ZNODE} from {stored} to {raised}"),
+        None => format!("set {EPOCH_ZNODE} to {raised}"),
+    };
     output.print_result(&text, &json!({"controller_epoch": raised}))
 }
 

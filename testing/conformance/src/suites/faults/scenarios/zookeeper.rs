@@ -119,6 +119,11 @@ fn older_epoch(context: &Context<'_>) -> Result<String, Failure> {
                 format!("with {id}: {:?}", result.err()),
             )?;
         }
+        // The command also replaces a lost epoch.
+        cluster
+            .zookeeper()?
+            .shell(&["delete", "/controller_epoch"])?;
+        cluster.run_command(&command)?.require_success()?;
     }
     cluster.node(last)?.spawn()?;
     until(TIMEOUT, "the last controller is active again", || {
