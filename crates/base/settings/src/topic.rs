@@ -84,7 +84,8 @@ impl TopicConfig {
     /// Resolves a topic's settings. `topic` looks up its overrides. `dynamic` looks up a per-broker
     /// value, falling back to the cluster default.
     ///
-    /// Out-of-range numbers are clamped. Other invalid values are treated as unset.
+    /// Out-of-range numbers are clamped. Other invalid values are treated as unset, unless that
+    /// could delete records.
     pub fn resolve<'a>(
         topic: impl Fn(&str) -> Option<&'a str>,
         dynamic: impl Fn(&str) -> Option<&'a str>,
@@ -136,6 +137,15 @@ impl TopicConfig {
     }
 }
 
+/// Returns the value that deletes nothing, if `setting` determines when records are deleted.
+fn lossless_value(setting: &Setting) -> Option<Cow<'static, str>> {
+    Some(Cow::Borrowed(match setting.name {
+        "retention.ms" | "retention.bytes" => "-1",
+        "cleanup.policy" => "",
+        _ => return None,
+    }))
+}
+
 /// The sources of a topic's settings, in order of precedence.
 pub(crate) struct TopicSources<'l, 'a> {
     pub(crate) topic: &'l dyn Fn(&str) -> Option<&'a str>,
@@ -146,8 +156,11 @@ pub(crate) struct TopicSources<'l, 'a> {
 impl<'a> TopicSources<'_, 'a> {
     /// Returns the effective value of a topic setting, in that setting's unit.
     pub(crate) fn effective(&self, setting: &Setting) -> Option<Cow<'a, str>> {
-        let topic_override =
-            (self.topic)(setting.name).and_then(|text| setting.nearest_valid(text));
+        let topic_override = (self.topic)(setting.name).and_then(|text| {
+            setting
+                .nearest_valid(text)
+                .or_else(|| lossless_value(setting))
+        });
         let broker_default = || {
             let mut names = setting.synonyms.iter();
             names.find_map(|&(name, factor)| self.broker_value(setting, name, factor))
@@ -166,8 +179,14 @@ impl<'a> TopicSources<'_, 'a> {
                 setting.validate(text).is_ok() || setting.raised_minimum(text).is_some()
             })
         };
-        let dynamic_value = (self.dynamic)(name).filter(valid);
-        let text = dynamic_value.or_else(|| self.broker.static_value(name))?;
+        let dynamic_value = (self.dynamic)(name);
+        // No version has accepted more than a number out of range, so the intent is unknown.
+        if dynamic_value.is_some_and(|it| !valid(&it) && it.trim().parse::<i64>().is_err())
+            && let Some(value) = lossless_value(setting)
+        {
+            return Some(value);
+        }
+        let text = (dynamic_value.filter(valid)).or_else(|| self.broker.static_value(name))?;
         match text.trim().parse::<i64>() {
             Ok(count) if factor != 1 && count >= 0 => {
                 Some(Cow::Owned(count.saturating_mul(factor).to_string()))
@@ -245,6 +264,24 @@ mod tests {
         for config in resolve_static_and_dynamic("", "log.cleanup.policy", "") {
             let policy = config.cleanup_policy;
             assert!(!policy.delete && !policy.compact);
+        }
+    }
+
+    #[test]
+    fn invalid_stored_retention_or_policy_keeps_all_records() {
+        let broker = config("log.retention.bytes=1");
+        let invalid = |name: &str| {
+            let names = ["retention.ms", "retention.bytes", "cleanup.policy"];
+            names
+                .contains(&name.trim_start_matches("log."))
+                .then_some("365d")
+        };
+        for config in [
+            TopicConfig::resolve(invalid, |_| None, &broker),
+            TopicConfig::resolve(|_| None, invalid, &broker),
+        ] {
+            assert_eq!((config.retention_ms, config.retention_bytes), (None, None));
+            assert!(!config.cleanup_policy.delete && !config.cleanup_policy.compact);
         }
     }
 
