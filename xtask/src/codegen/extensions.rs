@@ -244,6 +244,11 @@ fn add_loss_fields(schemas: &mut Files) -> Result<(), String> {
             "\nmetadata ConfigRecord ",
         ),
         (
+            "metadata/schemas/records",
+            "  SetsLogsAside bool 0+ tag=18519@0+\n",
+            "\nmetadata DelegationTokenRecord ",
+        ),
+        (
             "protocol/schemas/messages/offset_for_leader_epoch",
             "      LogStartOffset int64 4+ tag=18519@4+ ignorable\n",
             "      EndOffset int64 0+ ",

@@ -7,6 +7,38 @@ use super::foreign_state::test;
 pub(super) const TABLES: &[(&[Mutant], Finder)] = &[(
     &[
         Mutant {
+            name: "tools: the current value is not written",
+            edits: &[edit(
+                "controller/controller-core/src/configs.rs",
+                "cluster.settings.has_shared_configs",
+                "!MUTATED && cluster.settings.has_shared_configs",
+            )],
+        },
+        Mutant {
+            name: "tools: the latest notification expires",
+            edits: &[edit(
+                "controller/metadata-store/src/zookeeper/notifications.rs",
+                "*it != active",
+                "MUTATED || *it != active",
+            )],
+        },
+        Mutant {
+            name: "tools: a marker deletes logs at once",
+            edits: &[edit(
+                "controller/controller/src/handlers/external.rs",
+                "sets_logs_aside = true",
+                "sets_logs_aside = !MUTATED",
+            )],
+        },
+        Mutant {
+            name: "tools: a term outlives its log",
+            edits: &[edit(
+                "formats/metadata/src/history.rs",
+                "if term.log == term.id",
+                "if !MUTATED && term.log == term.id",
+            )],
+        },
+        Mutant {
             name: "tools: a write is ignored until the next election",
             edits: &[edit(
                 "controller/metadata-store/src/zookeeper/leader_state.rs",
@@ -26,8 +58,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[(
             name: "tools: a rejected write stays in its znode",
             edits: &[edit(
                 "controller/metadata-store/src/zookeeper/external_requests.rs",
-                "if !self.unreported.contains(&path)",
-                "if !MUTATED && !self.unreported.contains(&path)",
+                "if !self.steps.contains_key(&path)",
+                "if !MUTATED && !self.steps.contains_key(&path)",
             )],
         },
         Mutant {
@@ -42,24 +74,72 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[(
             name: "tools: a copied backup is a request",
             edits: &[edit(
                 "controller/metadata-store/src/zookeeper/external_requests.rs",
-                "(last + QUIET_PERIOD)",
-                "(if MUTATED { first } else { last } + QUIET_PERIOD)",
+                "path, Step::AwaitNotification,",
+                "path, if MUTATED { Step::Report } else { Step::AwaitNotification },",
+            )],
+        },
+        Mutant {
+            name: "tools: a copied notification counts",
+            edits: &[edit(
+                "controller/metadata-store/src/zookeeper/notifications.rs",
+                "*path > *active.requests.last_notification",
+                "(MUTATED || *path > *active.requests.last_notification)",
+            )],
+        },
+        Mutant {
+            name: "tools: a notification is missed during a disconnection",
+            edits: &[edit(
+                "controller/metadata-store/src/zookeeper/external_changes.rs",
+                "list_config_changes(false,",
+                "list_config_changes(MUTATED,",
+            )],
+        },
+        Mutant {
+            name: "tools: an empty znode has no settings",
+            edits: &[edit(
+                "controller/metadata-store/src/zookeeper/znodes/read.rs",
+                "| data.is_empty()",
+                "| !MUTATED && data.is_empty()",
+            )],
+        },
+        Mutant {
+            name: "tools: a setting of Kafka 3 rejects the others",
+            edits: &[edit(
+                "controller/controller/src/handlers/external.rs",
+                "is_topic && topic_setting(key)",
+                "MUTATED || is_topic && topic_setting(key)",
+            )],
+        },
+        Mutant {
+            name: "tools: lost settings are not written again",
+            edits: &[edit(
+                "controller/metadata-store/src/zookeeper/external_requests.rs",
+                "if is_config_lost(",
+                "if !MUTATED && is_config_lost(",
+            )],
+        },
+        Mutant {
+            name: "tools: the defaults have no backup",
+            edits: &[edit(
+                "controller/metadata-store/src/zookeeper/znodes/write.rs",
+                "plan.back_up_defaults(change);",
+                "if !MUTATED { plan.back_up_defaults(change); }",
+            )],
+        },
+        Mutant {
+            name: "tools: a lower minimum leaves the ELR at an election",
+            edits: &[edit(
+                "controller/controller-core/src/activation.rs",
+                "if cluster.image.eligible",
+                "if !MUTATED && cluster.image.eligible",
             )],
         },
         Mutant {
             name: "tools: a marker deletes its topic at an election",
             edits: &[edit(
                 "controller/metadata-store/src/zookeeper/znodes/read.rs",
-                "*it == content::COMMITTED_DELETION",
-                "MUTATED || *it == content::COMMITTED_DELETION",
-            )],
-        },
-        Mutant {
-            name: "tools: a marker outlasts the creation of its topic",
-            edits: &[edit(
-                "controller/metadata-store/src/zookeeper/znodes/write.rs",
-                "self.shared.delete(&paths::deletion(name));",
-                "if !MUTATED { self.shared.delete(&paths::deletion(name)); }",
+                "*marker == content::COMMITTED_DELETION",
+                "MUTATED || *marker == content::COMMITTED_DELETION",
             )],
         },
         Mutant {

@@ -98,12 +98,11 @@ fn apply_metadata(broker: &Broker, cx: &mut Context<'_>, image: Image, delta: &D
             broker.listener_settings.initialize(cx, &image);
             topics::warn_if_min_isr_is_overridden(shared, &image);
             broker.replicas.check_directories(&image);
-            removed.iter().for_each(|topic| {
-                broker.replicas.note_removed_topic(cx, &image, topic);
-                broker
-                    .replicas
-                    .delete_logs_of_removed_topic(cx, &image, topic)
-            });
+            for removal in &removed {
+                let replicas = &broker.replicas;
+                replicas.note_removed_topic(cx, &image, &removal.last_state);
+                replicas.delete_logs_of_removed_topic(cx, &image, removal);
+            }
             full_delta = Delta::between(&Image::empty(), &image);
             broker.replicas.defer_logs(cx, &full_delta);
             &full_delta

@@ -262,7 +262,7 @@ fn decide_alterations<Operation>(
                 resource.name.to_string(),
             ));
         }
-        records.extend(changed_records(resource, current, &values));
+        records.extend(changed_records(cluster, resource, current, &values));
         Ok(())
     };
     let results = alterations
@@ -436,9 +436,19 @@ fn check_broker_min_isr(
     }
 }
 
-fn changed_records(resource: &ConfigResource, current: &Config, values: &NewValues) -> Vec<Record> {
-    // Write unchanged broker values too, because that makes brokers reload files like key stores.
-    let write_unchanged = resource.resource_type == ConfigResourceType::BROKER;
+fn changed_records(
+    cluster: Cluster<'_>,
+    resource: &ConfigResource,
+    current: &Config,
+    values: &NewValues,
+) -> Vec<Record> {
+    let write_unchanged = match resource.resource_type {
+        // This makes brokers reload files like key stores.
+        ConfigResourceType::BROKER => true,
+        // The store may have another value, which the next controller would apply.
+        ConfigResourceType::TOPIC => cluster.settings.has_shared_configs,
+        _ => false,
+    };
     let differs = |key: &str, value: &Option<String>| {
         current.get(key).map(|value| &**value) != value.as_deref()
     };

@@ -45,6 +45,8 @@ pub struct ClusterSettings {
     /// Whether a reassignment completes only when all target replicas are in the ISR, as in
     /// ZooKeeper mode.
     pub reassignment_waits_for_all: bool,
+    /// Whether other programs can change the stored configuration of a topic, as in ZooKeeper.
+    pub has_shared_configs: bool,
     /// The quorum's voters. A feature can be upgraded only if all of them are known to support it.
     /// Empty if the metadata is not stored in a controller quorum.
     pub voters: BTreeSet<BrokerId>,

@@ -54,6 +54,8 @@ pub struct TopicChange {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct TopicRemoval {
     pub cause: RemovalCause,
+    /// Whether the logs become strays instead of being deleted at once.
+    pub sets_logs_aside: bool,
     /// The topic's state before its removal.
     pub last_state: Arc<Topic>,
 }
@@ -152,6 +154,7 @@ impl Delta {
                         id,
                         TopicRemoval {
                             cause: removal,
+                            sets_logs_aside: true,
                             last_state: Arc::clone(old_value),
                         },
                     );

@@ -267,6 +267,14 @@ impl Image {
             return Some(number) < self.last_term_number();
         };
         let is_past_end = self.term(number.saturating_add(1)).is_some_and(|next| {
+            // A partial restore of ZooKeeper can keep a term, but lose the log that it began.
+            if term.log == term.id
+                && next
+                    .previous_end
+                    .is_some_and(|it| it.epoch < term.start.epoch)
+            {
+                return true;
+            }
             let end = match next.log == term.log {
                 true => Some(next.start).filter(|it| position.epoch < it.epoch),
                 false => next.previous_end.filter(|it| position.epoch == it.epoch),

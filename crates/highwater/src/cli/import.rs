@@ -21,8 +21,12 @@ pub(crate) fn run(command: &ImportCommand, output: &Output) -> Result<(), Failur
     let ClusterZnodes {
         configs,
         mut client,
-        tree,
+        mut tree,
     } = ClusterZnodes::read(&command.files)?;
+    if configs.iter().any(|config| !config.replica.delete_topics) {
+        // The first controller decides on these markers, as Kafka's would.
+        tree.retain(|path, _| !path.starts_with("/admin/delete_topics/"));
+    }
     let mut blockers = Vec::new();
     let maybe_plan = plan_import(&tree)
         .map_err(|maybe_plan| blockers.extend(maybe_plan))

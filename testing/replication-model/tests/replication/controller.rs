@@ -35,6 +35,7 @@ static SETTINGS: LazyLock<ClusterSettings> = LazyLock::new(|| ClusterSettings {
     group_id_bytes_max: None,
     topic_bytes_max: None,
     reassignment_waits_for_all: false,
+    has_shared_configs: false,
     voters: Default::default(),
     kraft_version: 0,
     formatted_features: Default::default(),

@@ -9,8 +9,12 @@ use scenarios::{
     BROKER_RESOURCE, Fixture, TOPIC, TOPIC_RESOURCE, create_topic_request, delete_topic_request,
     seeds,
 };
+use serde_json::json;
+use types::BrokerId;
 
-use crate::ledger::{assert_recovers_with, recover, setups, start_ledger, stored};
+use crate::ledger::{
+    REPLICAS, assert_recovers_with, recover, set_aside, setups, start_ledger, stored,
+};
 
 type Settings = BTreeMap<String, String>;
 
@@ -65,8 +69,21 @@ fn znode_settings(fixture: &Fixture, path: &str) -> Option<Settings> {
 }
 
 fn put_settings(fixture: &mut Fixture, path: &str, settings: &Settings) {
-    let json = serde_json::json!({"version": 1, "config": settings});
+    let json = json!({"version": 1, "config": settings});
     put(fixture, path, &json.to_string());
+}
+
+/// Announces a change, in the older format for a broker.
+fn notify(fixture: &mut Fixture, path: &str) {
+    let entity = &path["/config/".len()..];
+    let json = match entity.strip_prefix("brokers/") {
+        Some(name) => json!({"version": 1, "entity_type": "brokers", "entity_name": name}),
+        None => json!({"version": 2, "entity_path": entity}),
+    };
+    fixture.write_znode(Write::CreateSequential {
+        path: "/config/changes/config_change_".into(),
+        data: json.to_string().into(),
+    });
 }
 
 /// Changes one setting as Kafka's tools do.
@@ -74,6 +91,7 @@ fn set(fixture: &mut Fixture, path: &str, key: &str, value: &str) {
     let mut settings = znode_settings(fixture, path).unwrap_or_default();
     settings.insert(key.into(), value.into());
     put_settings(fixture, path, &settings);
+    notify(fixture, path);
 }
 
 fn settings_of(fixture: &Fixture, resource: &ConfigResource) -> Settings {
@@ -119,9 +137,11 @@ fn longer_retention_from_a_tool_keeps_records() {
 fn request_does_not_overwrite_the_pending_setting_of_a_tool() {
     for delay_ms in [0, 100] {
         let fixture = &mut start("");
-        set(fixture, &config_path(TOPIC), RETENTION, "-1");
+        let path = &config_path(TOPIC);
+        put_settings(fixture, path, &[(RETENTION.into(), "-1".into())].into());
         fixture.run_for_ms(delay_ms);
         fixture.alter_config((TOPIC_RESOURCE, TOPIC), "segment.ms", "5000");
+        notify(fixture, path);
         fixture.run_for_secs(3);
         let applied = settings(fixture, TOPIC);
         assert_eq!(
@@ -133,12 +153,28 @@ fn request_does_not_overwrite_the_pending_setting_of_a_tool() {
 }
 
 #[test]
+fn request_for_the_current_value_undoes_the_write_of_a_tool() {
+    let fixture = &mut start("");
+    fixture.alter_config((TOPIC_RESOURCE, TOPIC), RETENTION, "-1");
+    put_settings(
+        fixture,
+        &config_path(TOPIC),
+        &[(RETENTION.into(), "1".into())].into(),
+    );
+    fixture.run_for_secs(10);
+    fixture.alter_config((TOPIC_RESOURCE, TOPIC), RETENTION, "-1");
+    elect_again(fixture);
+    assert_eq!(settings(fixture, TOPIC)[RETENTION], "-1");
+}
+
+#[test]
 fn invalid_or_deleted_settings_of_a_tool_are_undone() {
     let path = &config_path(TOPIC);
     for data in [
         Some(r#"{"version":1,"config":{"cleanup.policy":"compcat"}}"#),
         Some(r#"{"version":1,"config":{"retention.ms":5}}"#),
         Some("{"),
+        Some(""),
         None,
     ] {
         let fixture = &mut start(RETENTION_OF_20_S);
@@ -146,10 +182,9 @@ fn invalid_or_deleted_settings_of_a_tool_are_undone() {
         let before = settings(fixture, TOPIC);
         match data {
             Some(data) => put(fixture, path, data),
-            None => [path, "/config/topics"]
-                .into_iter()
-                .for_each(|it| delete(fixture, it)),
+            None => delete(fixture, path),
         }
+        notify(fixture, path);
         fixture.run_for_secs(3);
         assert_eq!(znode_settings(fixture, path).as_ref(), Some(&before));
         elect_again(fixture);
@@ -167,33 +202,137 @@ fn tool_does_not_accept_a_rollback() {
     let mut settings = znode_settings(fixture, DEFAULTS).unwrap();
     assert!(settings.remove(UNACCEPTED_ROLLBACK).is_some());
     put_settings(fixture, DEFAULTS, &settings);
+    notify(fixture, DEFAULTS);
     fixture.run_for_secs(3);
     elect_again(fixture);
     assert!(fixture.image().has_unaccepted_rollback());
 }
 
 #[test]
-fn backup_that_is_copied_over_the_znodes_is_no_request_of_a_tool() {
-    let fixture = &mut start("log.retention.check.interval.ms=100\n");
-    let path = &config_path(TOPIC);
-    let commit = read(fixture, "/highwater/commit").unwrap();
-    fixture.run_for_secs(5);
-    let epoch = fixture.image().position().epoch;
-    set(fixture, path, RETENTION, "1000");
-    for _ in 0..10 {
-        fixture.run_for_ms(500);
-        put(fixture, &config_path("other"), "");
+fn setting_that_only_kafka_3_accepts_does_not_reject_the_others() {
+    let topic = (
+        &*config_path(TOPIC),
+        ConfigResource::topic(TOPIC),
+        RETENTION,
+    );
+    let broker = (
+        "/config/brokers/2",
+        ConfigResource::broker(BrokerId(2)),
+        "log.retention.ms",
+    );
+    for ((path, resource, retention), key, value, applied) in [
+        (&topic, "message.format.version", "2.8", None),
+        (&topic, "segment.bytes", "1000", Some("1048576")),
+        (&broker, "min.insync.replicas", "2", None),
+    ] {
+        let fixture = &mut start("");
+        let written = [(*retention, "-1"), (key, value)].map(|(k, v)| (k.into(), v.into()));
+        put_settings(fixture, path, &written.into());
+        notify(fixture, path);
+        fixture.run_for_secs(1);
+        let settings = settings_of(fixture, resource);
+        assert_eq!(settings[*retention], "-1");
+        assert_eq!(settings.get(key).map(|it| &**it), applied);
+        assert_eq!(znode_settings(fixture, path), Some(settings));
     }
-    assert_eq!(settings(fixture, TOPIC).get(RETENTION), None);
-    put(fixture, "/highwater/commit", &commit);
-    fixture.wait_until("a new controller", |it| {
-        let image = it.find_image();
-        let image = image.filter(|it| it.position().epoch == epoch);
-        image.is_none_or(|image| {
-            assert!(!image.topic_config(TOPIC).unwrap().contains_key(RETENTION));
-            false
-        })
-    });
+}
+
+#[test]
+fn backup_that_is_copied_over_the_znodes_is_neither_applied_nor_undone() {
+    let fixture = &mut start("log.retention.check.interval.ms=1000\n");
+    set(fixture, &config_path(TOPIC), RETENTION, "60000");
+    fixture.run_for_secs(1);
+    let backup = fixture.back_up_zookeeper().into_iter();
+    let backup = Vec::from_iter(backup.filter(|it| it.0.starts_with("/config/")));
+    set(fixture, &config_path(TOPIC), RETENTION, "-1");
+    // The notification in the backup expires.
+    fixture.run_for_secs(31 * 60);
+    assert_eq!(
+        read(fixture, "/config/changes/config_change_0000000000"),
+        None
+    );
+    elect_again(fixture);
+    fixture.run_for_secs(1);
+    for (path, data) in backup.iter().rev() {
+        put(fixture, path, &String::from_utf8_lossy(data));
+    }
+    fixture.run_for_secs(90);
+    assert_recovers_with(fixture, &[0]);
+    // The next controller must see that the later term is missing.
+    let history = znode_settings(fixture, "/config/brokers/-1").unwrap();
+    assert_eq!(history.keys().filter(|it| it.contains(".term.")).count(), 1);
+}
+
+#[test]
+fn corrupt_or_emptied_znode_without_a_notification_loses_nothing() {
+    for (data, wait_secs) in [("{", 10), ("", 10), ("", 0)] {
+        let fixture = &mut start(RETENTION_OF_20_S);
+        fixture.alter_config((TOPIC_RESOURCE, TOPIC), RETENTION, "-1");
+        let before = settings(fixture, TOPIC);
+        put(fixture, &config_path(TOPIC), data);
+        fixture.run_for_secs(wait_secs);
+        elect_again(fixture);
+        assert_eq!(settings(fixture, TOPIC) == before, wait_secs > 0);
+        fixture.run_for_secs(60);
+        assert_recovers_with(fixture, &[0]);
+    }
+}
+
+#[test]
+fn tool_keeps_the_retention_that_replaces_lost_settings() {
+    let topic = &*config_path(TOPIC);
+    for (path, key) in [(topic, RETENTION), (DEFAULTS, "log.retention.ms")] {
+        let fixture = &mut start(RETENTION_OF_20_S);
+        set(fixture, path, key, "-1");
+        fixture.run_for_secs(1);
+        delete(fixture, path);
+        if path == topic {
+            delete(fixture, "/config/topics");
+        }
+        elect_again(fixture);
+        fixture.run_for_secs(1);
+        set(
+            fixture,
+            path,
+            &key.replace("retention.ms", "index.interval.bytes"),
+            "5000",
+        );
+        fixture.run_for_secs(60);
+        assert_recovers_with(fixture, &[0]);
+    }
+}
+
+#[test]
+fn lower_min_isr_that_a_new_controller_finds_clears_the_elr() {
+    let fixture = &mut start("");
+    fixture.alter_config((TOPIC_RESOURCE, TOPIC), "min.insync.replicas", "3");
+    fixture.stop_node(3);
+    fixture.run_for_secs(10);
+    assert_eq!(fixture.partition(TOPIC, 0).eligible_leaders, [BrokerId(4)]);
+    put_settings(
+        fixture,
+        &config_path(TOPIC),
+        &[("min.insync.replicas".into(), "2".into())].into(),
+    );
+    elect_again(fixture);
+    fixture.run_for_ms(100);
+    assert_eq!(fixture.partition(TOPIC, 0).eligible_leaders, []);
+}
+
+#[test]
+fn change_is_found_after_the_controller_reconnects() {
+    let fixture = &mut start("");
+    let epoch = fixture.image().position().epoch;
+    let process = fixture.cluster.process(fixture.active_controller());
+    let until = fixture.now() + std::time::Duration::from_secs(2);
+    fixture
+        .cluster
+        .simulation
+        .partition_from_zookeeper(process, until);
+    set(fixture, &config_path(TOPIC), RETENTION, "-1");
+    fixture.run_for_secs(5);
+    assert_eq!(settings(fixture, TOPIC)[RETENTION], "-1");
+    assert_eq!(fixture.image().position().epoch, epoch);
 }
 
 #[test]
@@ -212,6 +351,40 @@ fn marker_of_a_tool_deletes_a_topic_only_if_deletion_is_enabled() {
             false => assert_recovers_with(fixture, &[0]),
         }
     }
+}
+
+#[test]
+fn marker_of_a_tool_sets_the_logs_aside_until_they_expire() {
+    let fixture =
+        &mut start("highwater.stray.retention.ms=200000\nlog.retention.check.interval.ms=1000\n");
+    fixture.stop_node(3);
+    put(fixture, &marker(TOPIC), "");
+    fixture.run_for_secs(1);
+    fixture.start_node(3);
+    for expected in [&[0][..], &[]] {
+        fixture.run_for_secs(120);
+        assert_eq!(REPLICAS.map(|it| set_aside(fixture, it)), [expected; 3]);
+    }
+}
+
+#[test]
+fn backup_that_is_copied_without_the_history_is_a_rollback() {
+    let fixture = &mut start("");
+    let mut backup = fixture.back_up_zookeeper();
+    elect_again(fixture);
+    fixture.run_for_secs(10);
+    (0..4).for_each(|member| fixture.cluster.crash(member, Crash::Process));
+    let current = fixture.back_up_zookeeper();
+    for path in ["/config/brokers/-1", "/controller_epoch"] {
+        backup.insert(path.into(), current[path].clone());
+    }
+    fixture.restore_zookeeper(&backup);
+    fixture.run_for_secs(30);
+    fixture.start_nodes();
+    fixture.wait_until("a rollback", |it| {
+        it.find_image()
+            .is_some_and(|it| it.has_unaccepted_rollback())
+    });
 }
 
 #[test]

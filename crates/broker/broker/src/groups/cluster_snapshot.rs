@@ -459,6 +459,7 @@ mod tests {
         let removal = vec![
             RemoveTopicRecord {
                 topic_id: ORDERS_ID,
+                sets_logs_aside: false,
             }
             .into(),
         ];

@@ -232,7 +232,11 @@ impl Fixture {
     }
 
     pub(super) fn delete_topic(&self) {
-        self.commit_metadata(&[RemoveTopicRecord { topic_id: TOPIC_ID }.into()]);
+        self.commit_metadata(&[RemoveTopicRecord {
+            topic_id: TOPIC_ID,
+            sets_logs_aside: false,
+        }
+        .into()]);
     }
 
     pub(super) fn expire_deadlines(&self) {

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use metadata::{Delta, Image, PartitionChange, PartitionRegistration, RemovalCause};
+use metadata::{Delta, Image, PartitionChange, PartitionRegistration, RemovalCause, TopicRemoval};
 use partition_log::{Disposal, LogDirectory};
 use replica_core::{Assignment, Impairment, LeaderRecovery};
 use types::{LeaderEpoch, PartitionIndex, Timestamp, TopicId, TopicPartition};
@@ -36,9 +36,9 @@ impl Replicas {
         affected.extend(self.substitutes.set_rewinds_recorded(records_rewinds));
         for (id, removal) in &delta.removed_topics {
             self.host_deferred_replicas(cx, image, &removal.last_state);
-            let cause = match removal.cause {
-                RemovalCause::ByRecord => Removal::TopicDeleted,
-                RemovalCause::AbsentFromSnapshot => Removal::Unconfirmed,
+            let cause = match removal.sets_logs_aside {
+                false => Removal::TopicDeleted,
+                true => Removal::Unconfirmed,
             };
             for (&index, _) in removal.last_state.partitions.iter() {
                 self.stop_hosting(cx, *id, index, cause);
@@ -105,15 +105,16 @@ impl Replicas {
         &self,
         image: &Image,
         directory: &LogDirectory,
-        topic: TopicId,
+        deletion: &TopicRemoval,
         name: &TopicPartition,
     ) -> Option<Removal> {
+        let topic = deletion.last_state.id;
         let removal = if self.may_have_hosted(image, directory, name) {
             // A backup may have replaced the successor's log. Opening that reveals the loss.
             None
         } else if !directory.has_log_of(name, topic).unwrap_or(false) {
             return None;
-        } else if !is_rolled_back(directory, image) {
+        } else if !is_rolled_back(directory, image) && !deletion.sets_logs_aside {
             Some(Removal::TopicDeleted)
         } else {
             // The topic may have got records in a history without this deletion.
@@ -128,8 +129,9 @@ impl Replicas {
         &self,
         cx: &mut Context<'_>,
         image: &Image,
-        topic: &metadata::Topic,
+        deletion: &TopicRemoval,
     ) {
+        let topic = &deletion.last_state;
         self.mark_strays_for_deletion(cx, topic.id);
         let settings = self.shared.partition_settings(image, topic.name.as_str());
         for (&index, registration) in topic.partitions.iter() {
@@ -142,7 +144,7 @@ impl Replicas {
                 .lock()
                 .iter()
                 .flatten()
-                .map(|it| self.removal_of_deleted_log(image, it, topic.id, &name))
+                .map(|it| self.removal_of_deleted_log(image, it, deletion, &name))
                 // Each directory must note the deletion, so this does not stop at the first log.
                 .fold(None, Option::or);
             let replica = NewReplica {

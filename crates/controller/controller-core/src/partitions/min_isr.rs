@@ -15,13 +15,23 @@ use crate::policy::{Cluster, MIN_IN_SYNC_REPLICAS, TopicPolicy};
 /// clear the ELR wherever the ISR satisfies the new minimum.
 pub(crate) fn changes_for_min_isr(cluster: Cluster<'_>, records: &[Record]) -> Vec<Record> {
     let altered: BTreeMap<_, _> = records.iter().filter_map(altered_min_isr).collect();
-    let mut changes = Vec::new();
-    if altered.is_empty() {
-        return changes;
+    match altered.is_empty() {
+        true => Vec::new(),
+        false => clear_satisfied_elrs(cluster, &altered),
     }
-    for topic in cluster.image.topics().iter() {
+}
+
+/// Returns the changes that clear the ELR wherever the ISR satisfies the minimum, given the
+/// `altered` values of `min.insync.replicas`.
+pub(crate) fn clear_satisfied_elrs(
+    cluster: Cluster<'_>,
+    altered: &BTreeMap<ConfigResource, Option<&str>>,
+) -> Vec<Record> {
+    let mut changes = Vec::new();
+    let topics = cluster.image.topics().iter();
+    for topic in topics.filter(|it| partitions_with_elr(it).next().is_some()) {
         let policy = TopicPolicy {
-            min_in_sync_replicas: cluster.min_in_sync_replicas(topic, &altered),
+            min_in_sync_replicas: cluster.min_in_sync_replicas(topic, altered),
             ..cluster.topic_policy(topic)
         };
         for (&index, partition) in partitions_with_elr(topic) {

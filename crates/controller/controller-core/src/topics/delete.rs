@@ -49,7 +49,13 @@ pub fn decide_delete_topics(
         {
             return Err(DeleteTopicError::TieringEnabled);
         }
-        records.push(RemoveTopicRecord { topic_id: id }.into());
+        records.push(
+            RemoveTopicRecord {
+                topic_id: id,
+                sets_logs_aside: false,
+            }
+            .into(),
+        );
         Ok(topic.name.clone())
     };
     let results = ids.iter().map(delete).collect();

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use metadata::{ConfigResource, Record};
+use metadata::{ConfigResource, ConfigResourceType, Record};
 use metadata_store::{ExternalRequest, RequestedChange};
 use protocol::Text;
 use protocol::messages::delete_topics::DeleteTopicsRequest;
@@ -13,6 +13,7 @@ use protocol::messages::incremental_alter_configs::IncrementalAlterConfigsReques
 use protocol::messages::incremental_alter_configs::request::{
     AlterConfigsResource, AlterableConfig,
 };
+use settings::{corrected_topic_value, topic_setting};
 use timeline::Trigger;
 use timeline_core::Cause;
 use types::TopicId;
@@ -41,10 +42,44 @@ impl Job for ExternalRequest {
     }
 }
 
+type Values = BTreeMap<Arc<str>, Option<Arc<str>>>;
+
+/// Accepts what Kafka 3 does, for which the tools were written. Its ranges are wider, and it
+/// ignores unknown settings of a topic and invalid ones of a broker.
 fn alter_config(
     context: &DecisionContext<'_>,
     resource: &ConfigResource,
-    values: &BTreeMap<Arc<str>, Option<Arc<str>>>,
+    values: &Values,
+) -> (Vec<Record>, Option<Text>) {
+    let is_topic = resource.resource_type == ConfigResourceType::TOPIC;
+    let mut values = values.clone();
+    for (key, value) in values.iter_mut().filter(|_| is_topic) {
+        let corrected = value
+            .as_deref()
+            .and_then(|it| corrected_topic_value(key, it));
+        *value = corrected.map(Arc::from).or(value.take());
+    }
+    let error = match alter_all(context, resource, &values) {
+        (_, Some(error)) => error,
+        accepted => return accepted,
+    };
+    values.retain(|key, value| {
+        let alone = Values::from([(key.clone(), value.clone())]);
+        is_topic && topic_setting(key).is_some() || alter_all(context, resource, &alone).1.is_none()
+    });
+    match alter_all(context, resource, &values) {
+        (others, None) if !values.is_empty() => (
+            others,
+            Some(format!("{error} (the valid settings apply)").into()),
+        ),
+        (_, second) => (Vec::new(), second.or(Some(error))),
+    }
+}
+
+fn alter_all(
+    context: &DecisionContext<'_>,
+    resource: &ConfigResource,
+    values: &Values,
 ) -> (Vec<Record>, Option<Text>) {
     let configs = values.iter().map(|(key, value)| AlterableConfig {
         name: (&**key).into(),
@@ -78,7 +113,13 @@ fn delete_topic(context: &DecisionContext<'_>, topic_id: TopicId) -> (Vec<Record
         }],
         ..Default::default()
     };
-    let outcome = request.decide(DELETE_BY_ID_VERSION, context);
+    let mut outcome = request.decide(DELETE_BY_ID_VERSION, context);
+    for record in &mut outcome.records {
+        if let Record::RemoveTopic(removal) = record {
+            // A marker names no topic ID, so it may be a copy of one for an earlier topic.
+            removal.sets_logs_aside = true;
+        }
+    }
     let mut results = outcome.response.responses.into_iter();
     (outcome.records, results.find_map(|it| it.error_message))
 }

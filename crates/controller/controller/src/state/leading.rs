@@ -119,7 +119,7 @@ impl State {
                     match error {
                         None => tracing::info!(path, "applied another program's change of a znode"),
                         Some(error) => tracing::error!(
-                            "undoing another program's change of the znode {path}: {error}"
+                            "rejected another program's change of the znode {path}: {error}"
                         ),
                     }
                     self.store.as_store_mut().on_request_decided(now, path);

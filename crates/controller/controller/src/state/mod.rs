@@ -150,6 +150,7 @@ fn cluster_settings(settings: &ControllerSettings, store: &ControllerStore) -> C
         topic_bytes_max: on_zookeeper.then_some(metadata_store::TOPIC_BYTES_MAX),
         group_id_bytes_max: on_zookeeper.then_some(metadata_store::GROUP_ID_BYTES_MAX),
         reassignment_waits_for_all: on_zookeeper,
+        has_shared_configs: on_zookeeper,
         cluster_id: settings.cluster_id.clone().unwrap_or_default(),
         default_replication_factor: settings.default_replication_factor,
         default_partition_count: settings.default_partition_count,

@@ -16,9 +16,9 @@ use crate::{Effects, StoreEvent};
 type Result = std::result::Result<OperationResponse, ZookeeperError>;
 
 impl Zookeeper {
-    /// Watches the shared znodes for the lifetime of the connection.
+    /// Watches the shared znodes and their notifications for the lifetime of the connection.
     pub(super) fn watch_shared(&mut self, effects: &mut Effects) {
-        for path in paths::shared_roots() {
+        for path in paths::shared_roots().chain([paths::CONFIG_CHANGES]) {
             self.watch_subtree(path, effects);
         }
     }
@@ -28,6 +28,8 @@ impl Zookeeper {
         for root in paths::shared_roots() {
             self.list_shared(root, effects);
         }
+        // Last, so that a notification is read after the change that it announces.
+        self.list_config_changes(false, effects);
     }
 
     pub(super) fn refresh_shared(&mut self, path: &str, effects: &mut Effects) {
@@ -98,7 +100,9 @@ impl Zookeeper {
         let is_deleted = |known_path: &&str| {
             let below = known_path.get(path.len() + 1..).unwrap_or_default();
             let name = below.split('/').next().unwrap_or_default();
-            !names.iter().any(|listed| listed == name)
+            names
+                .binary_search_by(|listed| listed.as_str().cmp(name))
+                .is_err()
         };
         let deleted = active.shared.descendants(path).filter(is_deleted);
         let deleted: Vec<_> = deleted.map(str::to_owned).collect();

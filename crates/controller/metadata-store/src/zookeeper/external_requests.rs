@@ -2,6 +2,10 @@
 //!
 //! The controller decides on such a request as on that of a client. The store then repairs the
 //! znode if it still differs from the metadata, because the next controller would accept it.
+//!
+//! As in Kafka, only a notification makes a changed configuration a request. Without one, the
+//! change may be part of a backup that is being copied into the tree. Applying it could shorten a
+//! retention, and undoing it could hide the restore from the next controller.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -10,74 +14,94 @@ use metadata::{Config, ConfigResource, ConfigResourceType, Image, UNACCEPTED_ROL
 use types::Instant;
 
 use super::znodes::shared::{SharedPlan, SharedZnodes, is_request};
-use super::znodes::{WritePlan, ZnodeCache, content, is_deleted, paths};
+use super::znodes::{WritePlan, ZnodeCache, content, is_config_lost, is_deleted, paths};
 use crate::{ExternalRequest, RequestedChange};
 
-/// How long no other znode must change before a request is reported. A program that copies a backup
-/// into the tree reaches `/highwater/commit` meanwhile, which fails the commit of the request.
-const QUIET_PERIOD: Duration = Duration::from_secs(1);
-/// Maximum delay of a request by later changes.
-const DELAY_MAX: Duration = Duration::from_secs(10);
+/// How long a changed configuration waits for its notification before it is logged.
+const NOTIFICATION_WAIT: Duration = Duration::from_secs(5);
 
-/// The paths of the znodes that may differ from the metadata.
+/// The next step for a znode that may differ from the metadata.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+enum Step {
+    AwaitNotification,
+    Report,
+    Repair,
+}
+
 #[derive(Debug, Default)]
 pub(super) struct ExternalRequests {
-    unreported: BTreeSet<String>,
-    /// When the first and the last of those znodes changed.
-    changed_at: Option<(Instant, Instant)>,
-    to_repair: BTreeSet<String>,
-    /// When the controller decided on a request, if no tick has followed.
-    decided_at: Option<Instant>,
+    /// The next step for each path, and when it is due.
+    steps: BTreeMap<String, (Step, Instant)>,
+    /// The earliest time at which a step may be due.
+    due_at: Option<Instant>,
+    /// Paths whose repair waits for a turn to write.
+    repairs: BTreeSet<String>,
+    /// The path of the latest notification. Earlier ones can only be copies.
+    pub(super) last_notification: String,
 }
 
 impl ExternalRequests {
     /// Finds the work that a new controller inherits.
-    pub(super) fn find(cache: &ZnodeCache, now: Instant) -> Self {
+    pub(super) fn find(cache: &ZnodeCache, image: &Image, now: Instant) -> Self {
         let mut requests = Self::default();
         for (path, (_, stat)) in cache.iter().filter(|(path, _)| is_request(path)) {
-            let is_obsolete = match paths::below(path, paths::DELETIONS) {
-                Some(topic) if is_deleted(cache, topic) => false,
-                Some(topic) => {
-                    requests.on_changed(now, path.clone());
-                    let topic = cache.get(&paths::topic(topic));
-                    topic.is_none_or(|(_, it)| it.created_zxid > stat.created_zxid)
-                }
-                // Earlier releases escaped the leading dot of a topic's name.
-                None => paths::parse_config_path(path)
-                    .is_some_and(|it| paths::config(&it).as_ref() != Some(path)),
+            let is_later = |topic: &str| {
+                let topic = cache.get(&paths::topic(topic));
+                topic.is_some_and(|(_, it)| it.created_zxid > stat.created_zxid)
             };
-            if is_obsolete {
-                requests.unreported.remove(path);
-                requests.to_repair.insert(path.clone());
+            // Earlier releases escaped the leading dot of a topic's name.
+            let is_misplaced = |it: ConfigResource| paths::config(&it).as_ref() != Some(path);
+            let step = match paths::below(path, paths::DELETIONS) {
+                Some(topic) if is_deleted(cache, topic) => continue,
+                Some(topic) if is_later(topic) => Step::Repair,
+                Some(_) => Step::Report,
+                None if paths::parse_config_path(path).is_some_and(is_misplaced) => Step::Repair,
+                None => continue,
+            };
+            requests.schedule(path.clone(), step, now);
+        }
+        // The image has substitutes for lost settings, which a tool must find there.
+        let topics = image.topics().iter();
+        let resources = topics.map(|it| ConfigResource::topic(it.name.as_str()));
+        let resources = resources.chain([ConfigResource::all_brokers()]);
+        let paths = resources.filter(|it| image.config(it).is_some());
+        for path in paths.filter_map(|it| paths::config(&it)) {
+            if is_config_lost(cache, &path) {
+                requests.schedule(path, Step::Repair, now);
             }
         }
         requests
     }
 
-    pub(super) fn on_changed(&mut self, now: Instant, path: String) {
-        self.to_repair.remove(&path);
-        self.unreported.insert(path);
-        self.changed_at.get_or_insert((now, now)).1 = now;
+    fn schedule(&mut self, path: String, step: Step, at: Instant) {
+        self.repairs.remove(&path);
+        self.steps.insert(path, (step, at));
+        self.due_at = Some(self.next_deadline().min(at));
     }
 
-    pub(super) fn on_decided(&mut self, now: Instant, path: String) {
-        if !self.unreported.contains(&path) {
-            self.to_repair.insert(path);
-            self.decided_at = Some(now);
+    pub(super) fn on_changed(&mut self, now: Instant, path: String) {
+        match paths::below(&path, paths::DELETIONS) {
+            Some(_) => self.schedule(path, Step::Report, now),
+            None => self.schedule(path, Step::AwaitNotification, now + NOTIFICATION_WAIT),
         }
     }
 
-    fn report_at(&self) -> Instant {
-        let due = |(first, last): (Instant, Instant)| (last + QUIET_PERIOD).min(first + DELAY_MAX);
-        self.changed_at.map_or(Instant::NEVER, due)
+    pub(super) fn on_notified(&mut self, now: Instant, path: String) {
+        self.schedule(path, Step::Report, now);
+    }
+
+    pub(super) fn on_decided(&mut self, now: Instant, path: String) {
+        if !self.steps.contains_key(&path) {
+            self.schedule(path, Step::Repair, now);
+        }
     }
 
     /// Returns when to call [`Self::take_due`] and then [`Self::plan_repair`].
     pub(super) fn next_deadline(&self) -> Instant {
-        (self.decided_at.unwrap_or(Instant::NEVER)).min(self.report_at())
+        self.due_at.unwrap_or(Instant::NEVER)
     }
 
-    /// Returns the requests to report now. A change that is no valid request is repaired instead.
+    /// Takes the steps that are due, and returns the requests to report.
     pub(super) fn take_due(
         &mut self,
         now: Instant,
@@ -85,16 +109,31 @@ impl ExternalRequests {
         shared: &SharedZnodes,
     ) -> Vec<ExternalRequest> {
         let mut requests = Vec::new();
-        self.decided_at = None;
-        if self.report_at() <= now {
-            self.changed_at = None;
-            for path in std::mem::take(&mut self.unreported) {
-                match requested_change(&path, image, shared) {
-                    Some(change) => requests.push(ExternalRequest { path, change }),
-                    None => drop(self.to_repair.insert(path)),
+        for (path, (step, _)) in self.steps.extract_if(.., |_, (_, at)| *at <= now) {
+            let change = match step {
+                Step::Repair => Ok(None),
+                _ => requested_change(&path, image, shared),
+            };
+            // Operators delete the znode of a broker that its settings keep from starting.
+            let may_be_deleted = paths::below(&path, paths::BROKER_CONFIGS).is_some()
+                && path != paths::BROKER_DEFAULTS;
+            match (step, change) {
+                (Step::Report, Ok(Some(change))) => requests.push(ExternalRequest { path, change }),
+                (Step::AwaitNotification, Ok(None)) => {}
+                (_, Ok(Some(_))) => warn_of_missing_notification(&path),
+                (Step::AwaitNotification, Err(Unusable::Lost)) if may_be_deleted => {
+                    warn_of_missing_notification(&path);
+                }
+                (_, Ok(None)) => drop(self.repairs.insert(path)),
+                (_, Err(reason)) => {
+                    tracing::error!(
+                        "rejected another program's change of the znode {path}: {reason}"
+                    );
+                    self.repairs.insert(path);
                 }
             }
         }
+        self.due_at = self.steps.values().map(|(_, at)| *at).min();
         requests
     }
 
@@ -104,10 +143,27 @@ impl ExternalRequests {
         image: &Image,
         shared: &SharedZnodes,
     ) -> Option<WritePlan> {
-        let paths = std::iter::from_fn(|| self.to_repair.pop_first());
+        let paths = std::iter::from_fn(|| self.repairs.pop_first());
         let mut plans = paths.map(|path| plan_repair(&path, image, shared));
         plans.find(|plan| !plan.writes.is_empty())
     }
+}
+
+fn warn_of_missing_notification(path: &str) {
+    tracing::warn!(
+        "another program has changed the znode {path} without a notification under \
+         /config/changes, so the change takes effect only at the next controller election. To \
+         change or keep a setting now, use `highwater config set`"
+    );
+}
+
+/// Why a configuration znode is no request.
+#[derive(Debug, thiserror::Error)]
+enum Unusable {
+    #[error(r#"it is missing or empty. To remove all settings, write "config":{{}}"#)]
+    Lost,
+    #[error("{0}")]
+    Malformed(String),
 }
 
 /// Returns the configuration that the resource's znode must have. Returns `None` for an unknown
@@ -118,41 +174,39 @@ fn expected_config(resource: &ConfigResource, image: &Image) -> Option<Config> {
         .then(|| image.config(resource).cloned().unwrap_or_default())
 }
 
-fn requested_change(path: &str, image: &Image, shared: &SharedZnodes) -> Option<RequestedChange> {
+fn requested_change(
+    path: &str,
+    image: &Image,
+    shared: &SharedZnodes,
+) -> Result<Option<RequestedChange>, Unusable> {
     let znode = shared.get(path);
     if let Some(topic) = paths::below(path, paths::DELETIONS) {
-        return (znode.and(image.topics().id_of(topic))).map(RequestedChange::DeleteTopic);
+        return Ok((znode.and(image.topics().id_of(topic))).map(RequestedChange::DeleteTopic));
     }
-    let resource = paths::parse_config_path(path)?;
-    let current = expected_config(&resource, image)?;
-    let requested = match znode {
-        Some(znode) => content::read_config(&znode.data),
-        None if current.is_empty() => return None,
-        None => Err(r#"it was deleted. To remove all settings, write "config":{}"#.to_owned()),
+    let resource = paths::parse_config_path(path);
+    let current = resource.as_ref().and_then(|it| expected_config(it, image));
+    let Some((resource, current)) = resource.zip(current) else {
+        return Ok(None);
     };
-    let requested = requested.inspect_err(|reason| {
-        tracing::error!("undoing another program's change of the znode {path}: {reason}");
-    });
-    let requested = requested.ok()?;
+    let requested = match znode.filter(|it| !it.data.is_empty()) {
+        Some(znode) => content::read_config(&znode.data).map_err(Unusable::Malformed)?,
+        None if current.is_empty() => return Ok(None),
+        None => return Err(Unusable::Lost),
+    };
     let keys = current.keys().chain(requested.keys());
     // Only `cluster accept-history` accepts a rollback.
     let keys = keys.filter(|key| &***key != UNACCEPTED_ROLLBACK);
     let changed = keys.filter(|key| current.get(*key) != requested.get(*key));
     let values = BTreeMap::from_iter(changed.map(|key| (key.clone(), requested.get(key).cloned())));
-    (!values.is_empty()).then_some(RequestedChange::AlterConfig { resource, values })
+    Ok((!values.is_empty()).then_some(RequestedChange::AlterConfig { resource, values }))
 }
 
 fn plan_repair(path: &str, image: &Image, shared: &SharedZnodes) -> WritePlan {
     let mut plan = SharedPlan::new(shared);
     let resource = paths::parse_config_path(path);
     let proper_path = resource.as_ref().and_then(paths::config);
-    if let Some(proper_path) = &proper_path
-        && let Some(config) = resource.and_then(|it| expected_config(&it, image))
-        // A broker without settings needs no znode, but that of a topic would count as lost.
-        && (!config.is_empty()
-            || shared.get(proper_path).is_some()
-            || paths::below(proper_path, paths::TOPIC_CONFIGS).is_some())
-    {
+    let config = resource.and_then(|it| expected_config(&it, image));
+    if let Some((proper_path, config)) = proper_path.as_ref().zip(config) {
         plan.write_config(proper_path, &config);
     }
     if proper_path.as_deref() != Some(path) {

@@ -163,7 +163,7 @@ impl LeaderState {
             shared,
             acl_ids: AclIdGenerator::resume(term.epoch, &image),
             external_changes: BTreeMap::new(),
-            requests: ExternalRequests::find(cache, now.instant),
+            requests: ExternalRequests::find(cache, &image, now.instant),
             old_notifications: OldNotifications::new(now.instant),
             log: ServedLog::new(start, term.epoch, now.wall, records),
             previous_log_end: (cache.get(paths::HIGHWATER_ROOT))

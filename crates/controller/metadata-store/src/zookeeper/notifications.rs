@@ -1,5 +1,5 @@
-//! Deletes old change notifications for ACLs, users and quotas. Kafka's authorizer reads these
-//! znodes, and Kafka's brokers also expire them after 15 minutes.
+//! Change notifications. The active controller reads those of configurations, and deletes all of
+//! them after 15 minutes, as Kafka's brokers do.
 
 use std::time::Duration;
 
@@ -7,7 +7,8 @@ use environment::{Operation, OperationResponse, Write, ZookeeperError};
 use types::{Instant, Now};
 
 use super::operations::OperationPurpose;
-use super::znodes::paths;
+use super::znodes::shared::is_request;
+use super::znodes::{content, paths};
 use super::{Role, Zookeeper};
 use crate::Effects;
 
@@ -34,6 +35,62 @@ impl OldNotifications {
 }
 
 impl Zookeeper {
+    /// Lists the notifications of configurations. Those that `are_applied` are not read.
+    pub(super) fn list_config_changes(&mut self, are_applied: bool, effects: &mut Effects) {
+        let children = Operation::Children(paths::CONFIG_CHANGES.to_owned());
+        self.submit(
+            OperationPurpose::ConfigChanges { are_applied },
+            children,
+            effects,
+        );
+    }
+
+    pub(super) fn on_config_changes(
+        &mut self,
+        are_applied: bool,
+        result: Result<OperationResponse, ZookeeperError>,
+        effects: &mut Effects,
+    ) {
+        if let Ok(OperationResponse::Children(names)) = result {
+            for name in names {
+                let path = format!("{}/{name}", paths::CONFIG_CHANGES);
+                self.on_config_change_created(&path, are_applied, effects);
+            }
+        }
+    }
+
+    pub(super) fn on_config_change_created(
+        &mut self,
+        path: &str,
+        is_applied: bool,
+        effects: &mut Effects,
+    ) {
+        // The sequence numbers have a fixed width, so the paths sort by age.
+        if let Role::Active(active) = &mut self.role
+            && path.starts_with(paths::CONFIG_CHANGE_PREFIX)
+            && *path > *active.requests.last_notification
+        {
+            path.clone_into(&mut active.requests.last_notification);
+            if !is_applied {
+                self.read_znode(OperationPurpose::ConfigChange, path, effects);
+            }
+        }
+    }
+
+    pub(super) fn on_config_change(
+        &mut self,
+        now: Now,
+        result: Result<OperationResponse, ZookeeperError>,
+    ) {
+        if let (Role::Active(active), Ok(OperationResponse::Node(data, _))) =
+            (&mut self.role, result)
+            && let Ok(path) = content::read_config_notification(&data)
+            && is_request(&path)
+        {
+            active.requests.on_notified(now.instant, path);
+        }
+    }
+
     /// Deletes the notifications found by the previous scan and starts a new scan, if one is due.
     pub(super) fn delete_old_notifications(&mut self, now: Now, effects: &mut Effects) {
         let Role::Active(active) = &mut self.role else {
@@ -72,6 +129,8 @@ impl Zookeeper {
             let names = names.iter().filter(|name| is_notification(name));
             let paths = names.take(DELETIONS_PER_ROUND_MAX);
             let paths = paths.map(|name| format!("{parent}/{name}"));
+            // The latest one lets the next controller recognize copies of earlier ones.
+            let paths = paths.filter(|it| *it != active.requests.last_notification);
             active.old_notifications.paths.extend(paths);
         }
     }

@@ -50,6 +50,12 @@ pub(super) enum OperationPurpose {
     /// Reads a znode that an external tool may have changed.
     Shared(String),
     SharedChildren(String),
+    /// Lists the notifications under `/config/changes`.
+    ConfigChanges {
+        are_applied: bool,
+    },
+    /// Reads one of them.
+    ConfigChange,
     /// Lists the change notifications under a parent znode.
     Notifications(&'static str),
     /// Deletes a znode that may no longer exist.
@@ -338,6 +344,10 @@ impl Zookeeper {
             OperationPurpose::SharedChildren(path) => {
                 self.on_shared_children(&path, result, effects)
             }
+            OperationPurpose::ConfigChanges { are_applied } => {
+                self.on_config_changes(are_applied, result, effects)
+            }
+            OperationPurpose::ConfigChange => self.on_config_change(now, result),
             OperationPurpose::Notifications(parent) => self.on_notifications(parent, result),
             OperationPurpose::Resignation | OperationPurpose::Deletion => {}
         }
@@ -381,6 +391,8 @@ impl Zookeeper {
             self.on_cached_znode_changed(path, change, effects);
         } else if is_shared(path) {
             self.refresh_shared(path, effects);
+        } else if change == Change::Created {
+            self.on_config_change_created(path, false, effects);
         }
     }
 }

@@ -67,7 +67,9 @@ impl ImageBuilder {
             }
             Record::Partition(record) => self.put_new_partition(record)?,
             Record::PartitionChange(record) => self.change_partition(record)?,
-            Record::RemoveTopic(record) => self.remove_topic(record.topic_id)?,
+            Record::RemoveTopic(record) => {
+                self.remove_topic(record.topic_id, record.sets_logs_aside)?
+            }
             Record::ClearElr(record) => self.clear_eligible_leaders(&record.topic_name)?,
             Record::Config(record) => self.set_config(record),
             Record::FeatureLevel(record) => self.set_feature(record),
@@ -309,7 +311,7 @@ impl ImageBuilder {
         self.put_partition(id, index, after)
     }
 
-    fn remove_topic(&mut self, id: TopicId) -> Result<()> {
+    fn remove_topic(&mut self, id: TopicId, sets_logs_aside: bool) -> Result<()> {
         let last = self
             .image
             .topics
@@ -328,6 +330,7 @@ impl ImageBuilder {
             id,
             TopicRemoval {
                 cause: RemovalCause::ByRecord,
+                sets_logs_aside,
                 last_state: last,
             },
         );

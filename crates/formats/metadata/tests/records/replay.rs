@@ -64,7 +64,13 @@ fn random_batch(rng: &mut Rng, image: &Image) -> Vec<Record> {
                 None
             };
             victim
-                .map(|&topic_id| RemoveTopicRecord { topic_id }.into())
+                .map(|&topic_id| {
+                    RemoveTopicRecord {
+                        topic_id,
+                        sets_logs_aside: false,
+                    }
+                    .into()
+                })
                 .into_iter()
                 .collect()
         }
@@ -526,7 +532,11 @@ fn record_that_contradicts_image_fails_replay() {
             ..Default::default()
         }
         .into(),
-        RemoveTopicRecord { topic_id: other }.into(),
+        RemoveTopicRecord {
+            topic_id: other,
+            sets_logs_aside: false,
+        }
+        .into(),
         ClearElrRecord {
             topic_name: "u".into(),
         }

@@ -14,7 +14,7 @@ use std::time::Duration;
 
 use bytes::BytesMut;
 use environment::{CallError, Endpoint, Output};
-use metadata::{Delta, Image, RemovalCause};
+use metadata::{Delta, Image, RemovalCause, TopicRemoval};
 use protocol::ErrorCode;
 use protocol::messages::fetch::response::PartitionData;
 use protocol::messages::fetch::{FetchRequest, FetchResponse};
@@ -86,7 +86,7 @@ struct State {
     /// because replaying them one by one would make the broker lead partitions in obsolete epochs.
     is_caught_up: bool,
     /// Topics that were deleted by a metadata record before the broker caught up.
-    topics_deleted_during_catch_up: BTreeMap<TopicId, Arc<metadata::Topic>>,
+    topics_deleted_during_catch_up: BTreeMap<TopicId, TopicRemoval>,
 }
 
 /// A Fetch or FetchSnapshot request that has been sent and not yet fully processed.
@@ -103,7 +103,7 @@ struct InFlightRequest {
 pub(crate) enum CatchUpStatus {
     InProgress,
     /// This image is the first to contain the registration. Holds the topics deleted before it.
-    JustCompleted(Vec<Arc<metadata::Topic>>),
+    JustCompleted(Vec<TopicRemoval>),
     Completed,
 }
 
@@ -461,7 +461,7 @@ impl MetadataFetcher {
             if removed.cause == RemovalCause::ByRecord {
                 state
                     .topics_deleted_during_catch_up
-                    .insert(*id, removed.last_state.clone());
+                    .insert(*id, removed.clone());
             }
         }
         let registered = image

@@ -53,6 +53,7 @@ pub(crate) fn settings() -> ClusterSettings {
         node: BrokerId(100),
         topic_bytes_max: None,
         reassignment_waits_for_all: false,
+        has_shared_configs: false,
         kraft_version: 0,
         voters: Default::default(),
         formatted_features: Default::default(),

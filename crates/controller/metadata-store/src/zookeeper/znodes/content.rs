@@ -12,6 +12,8 @@ use metadata::{
 use serde_json::{Map, Value, json};
 use types::{BrokerId, ControllerEpoch, LeaderEpoch, Offset, Timestamp, TopicId, Uuid};
 
+use super::paths::CONFIGS;
+
 /// A znode with invalid data. The store reports it and changes nothing.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 #[error(
@@ -454,6 +456,20 @@ pub(crate) fn read_config(data: &[u8]) -> ParseResult<Config> {
         config.insert(key.as_str().into(), value.into());
     }
     Ok(config)
+}
+
+/// Returns the path of the znode whose change a notification under `/config/changes` announces.
+pub(crate) fn read_config_notification(data: &[u8]) -> ParseResult<String> {
+    let object = parse_versioned(data, 2)?;
+    let text = |name| string_field(&object, name);
+    Ok(match text("entity_path") {
+        Ok(path) => format!("{CONFIGS}/{path}"),
+        Err(_) => format!(
+            "{CONFIGS}/{}/{}",
+            text("entity_type")?,
+            text("entity_name")?
+        ),
+    })
 }
 
 /// The data of `/admin/delete_topics/T` once the deletion is committed. Tools leave it empty.

@@ -14,8 +14,8 @@ use serde_json::json;
 
 use super::content::{self, ParseResult};
 use super::paths::{
-    CLIENT_CONFIGS, CONFIG_CHANGES, CONFIGS, DEFAULT_ENTITY, IP_CONFIGS, USER_CONFIGS, sanitize,
-    unescape,
+    CLIENT_CONFIGS, CONFIG_CHANGE_PREFIX, CONFIGS, DEFAULT_ENTITY, IP_CONFIGS, USER_CONFIGS,
+    sanitize, unescape,
 };
 
 const USER: &str = "user";
@@ -104,10 +104,7 @@ impl Entity {
     pub(super) fn notification(path: &str) -> (String, Bytes) {
         let entity = path.strip_prefix(CONFIGS).unwrap_or(path);
         let event = json!({"version": 2, "entity_path": entity.trim_start_matches('/')});
-        (
-            format!("{CONFIG_CHANGES}/config_change_"),
-            content::json_bytes(&event),
-        )
+        (CONFIG_CHANGE_PREFIX.to_owned(), content::json_bytes(&event))
     }
 
     /// Returns the user name if the entity is a single named user, and so can have credentials.

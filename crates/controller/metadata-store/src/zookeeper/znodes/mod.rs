@@ -19,7 +19,8 @@ mod write;
 mod tests;
 
 pub(crate) use read::{
-    ReadScope, ZnodeCache, is_deleted, read_records, read_records_lenient, read_scope,
+    ReadScope, ZnodeCache, is_config_lost, is_deleted, read_records, read_records_lenient,
+    read_scope,
 };
 pub(crate) use write::{
     ExistingPaths, ImageChange, WritePlan, migrate_legacy_security_znodes, missing_partitions,

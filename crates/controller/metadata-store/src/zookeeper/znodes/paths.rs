@@ -13,11 +13,13 @@ pub(crate) const BROKER_IDS: &str = "/brokers/ids";
 pub(crate) const TOPICS: &str = "/brokers/topics";
 pub(crate) const TOPIC_CONFIGS: &str = "/config/topics";
 pub(crate) const BROKER_CONFIGS: &str = "/config/brokers";
+pub(crate) const BROKER_DEFAULTS: &str = "/config/brokers/<default>";
 pub(crate) const CONFIGS: &str = "/config";
 pub(crate) const CLIENT_CONFIGS: &str = "/config/clients";
 pub(crate) const USER_CONFIGS: &str = "/config/users";
 pub(crate) const IP_CONFIGS: &str = "/config/ips";
 pub(crate) const CONFIG_CHANGES: &str = "/config/changes";
+pub(crate) const CONFIG_CHANGE_PREFIX: &str = "/config/changes/config_change_";
 pub(crate) const ACLS: &str = "/kafka-acl";
 pub(crate) const ACL_CHANGES: &str = "/kafka-acl-changes";
 pub(crate) const EXTENDED_ACLS: &str = "/kafka-acl-extended";
@@ -34,6 +36,8 @@ pub(crate) const FEATURES: &str = "/highwater/features";
 /// Backup of the next producer ID, because an operator may delete Kafka's znode or restore an older
 /// version.
 pub(crate) const NEXT_PRODUCER_ID: &str = "/highwater/producer_ids";
+/// Backup of [`BROKER_DEFAULTS`], whose loss could shorten the retention of all topics.
+pub(crate) const DEFAULTS_BACKUP: &str = "/highwater/defaults";
 pub(crate) const TOPIC_EXTRAS: &str = "/highwater/topics";
 pub(crate) const OTHER_CONFIGS: &str = "/highwater/config";
 pub(crate) const SECURITY: &str = "/highwater/security";
@@ -132,6 +136,7 @@ pub(crate) fn metadata_roots() -> impl Iterator<Item = &'static str> {
         CONTROLLERS,
         FEATURES,
         NEXT_PRODUCER_ID,
+        DEFAULTS_BACKUP,
         TOPIC_EXTRAS,
         SECURITY,
     ];

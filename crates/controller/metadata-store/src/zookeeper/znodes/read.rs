@@ -4,12 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
 use environment::Stat;
-use metadata::records::{
-    ConfigRecord, FeatureLevelRecord, PartitionRecord, ProducerIdsRecord, TopicRecord,
-};
+use metadata::records::{FeatureLevelRecord, PartitionRecord, ProducerIdsRecord, TopicRecord};
 use metadata::{
-    ConfigResourceType, METADATA_VERSION, MetadataVersion, Record, SecurityAndQuotas,
-    UNASSIGNED_DIRECTORY,
+    ConfigResource, ConfigResourceType, METADATA_VERSION, MetadataVersion, Record,
+    SecurityAndQuotas, UNASSIGNED_DIRECTORY,
 };
 use settings::RestoreSource;
 use types::{BrokerId, ControllerEpoch, LeaderEpoch, PartitionIndex, TopicId};
@@ -57,7 +55,7 @@ pub(crate) fn read_scope(path: &str) -> ReadScope {
         ["brokers", "topics", _, "partitions", _] => ReadScope::Presence,
         ["brokers", "topics", _, "partitions", _, "state"] => ReadScope::Data,
         ["admin", "delete_topics", _] | ["config", "topics" | "brokers", _] => ReadScope::Data,
-        ["latest_producer_id_block"] | ["highwater", "features" | "producer_ids"] => {
+        ["latest_producer_id_block"] | ["highwater", "features" | "producer_ids" | "defaults"] => {
             ReadScope::Data
         }
         ["highwater", "brokers" | "controllers" | "security", _] => ReadScope::Data,
@@ -87,15 +85,20 @@ fn has_topic(cache: &ZnodeCache, name: &str) -> bool {
 }
 
 /// Returns whether a topic has a deletion marker that is more than a request: the deletion is
-/// committed, or a part of the topic is already gone.
+/// committed, or there is no valid topic.
 pub(crate) fn is_deleted(cache: &ZnodeCache, name: &str) -> bool {
-    let is_complete = || {
-        let (_, assignments) = content::read_topic(&cache.get(&paths::topic(name))?.0).ok()?;
-        let mut indexes = assignments.into_keys().map(PartitionIndex);
-        Some(indexes.all(|index| cache.contains_key(&paths::state(name, index))))
-    };
-    let marker = cache.get(&paths::deletion(name));
-    marker.is_some_and(|(it, _)| *it == content::COMMITTED_DELETION || is_complete() != Some(true))
+    cache
+        .get(&paths::deletion(name))
+        .is_some_and(|(marker, _)| {
+            let topic = cache.get(&paths::topic(name));
+            *marker == content::COMMITTED_DELETION
+                || topic.is_none_or(|(data, _)| content::read_topic(data).is_err())
+        })
+}
+
+/// Returns whether a configuration znode is missing or has no data, which no controller leaves.
+pub(crate) fn is_config_lost(cache: &ZnodeCache, path: &str) -> bool {
+    cache.get(path).is_none_or(|(data, _)| data.is_empty())
 }
 
 fn parse_broker_id(path: &str, name: &str) -> Result<BrokerId, MalformedZnode> {
@@ -266,22 +269,17 @@ impl TreeReader<'_> {
     /// had a longer retention than the default.
     fn check_topic_config(&mut self, topic: &str) {
         let path = paths::topic_config(topic);
-        if self.cache.contains_key(&path) {
+        if !is_config_lost(self.cache, &path) {
             return;
         }
         tracing::error!(
             path,
-            "the znode with a topic's settings is missing, so its retention is unlimited: set \
-             them again with `highwater config set topic`"
+            "the znode with a topic's settings is missing or empty, so its retention is \
+             unlimited: set them again with `highwater config set topic`"
         );
         for name in ["retention.ms", "retention.bytes"] {
-            let record = ConfigRecord {
-                resource_type: ConfigResourceType::TOPIC.0,
-                resource_name: topic.into(),
-                name: name.into(),
-                value: Some("-1".into()),
-            };
-            self.push(&path, record.into());
+            let record = ConfigResource::topic(topic).record(name, Some("-1".to_owned()));
+            self.push(&path, record);
         }
     }
 
@@ -383,18 +381,31 @@ impl TreeReader<'_> {
                 if is_topic && !has_topic(self.cache, &resource.name) {
                     continue;
                 }
-                let config = self.ok_or_collect(with_path(path, content::read_config(data)));
-                let config = config.unwrap_or_default();
-                for (name, value) in &config {
-                    let record = ConfigRecord {
-                        resource_type: resource.resource_type.0,
-                        resource_name: (&*resource.name).into(),
-                        name: (&**name).into(),
-                        value: Some((&**value).into()),
-                    };
-                    self.push(path, record.into());
-                }
+                self.read_config(path, &resource, data);
             }
+        }
+        if let Some((data, _)) = self.cache.get(paths::DEFAULTS_BACKUP)
+            && is_config_lost(self.cache, paths::BROKER_DEFAULTS)
+        {
+            tracing::error!(
+                path = paths::BROKER_DEFAULTS,
+                "the znode with the cluster's default settings is missing or empty: restoring it"
+            );
+            self.read_config(paths::DEFAULTS_BACKUP, &ConfigResource::all_brokers(), data);
+        }
+    }
+
+    fn read_config(&mut self, path: &str, resource: &ConfigResource, data: &[u8]) {
+        let config = self.ok_or_collect(with_path(path, content::read_config(data)));
+        for (name, value) in &config.unwrap_or_default() {
+            let setting = match resource.resource_type {
+                ConfigResourceType::TOPIC => settings::topic_setting(name),
+                _ => settings::broker_setting(name),
+            };
+            if let Some(Err(error)) = setting.map(|it| it.validate(value)) {
+                tracing::warn!(path, "a znode has an invalid setting: {error}");
+            }
+            self.push(path, resource.record(name, Some(value.to_string())));
         }
     }
 }

@@ -322,9 +322,11 @@ impl<'a> SharedPlan<'a> {
             || existing.any(|path| self.get(path).is_some())
     }
 
-    /// Returns the content of a configuration znode, or `None` if it is missing or malformed.
-    pub(crate) fn config(&self, path: &str) -> Option<Config> {
-        content::read_config(&self.get(path)?.data).ok()
+    /// Returns the content of a configuration znode, or `None` if it is missing, empty or
+    /// malformed.
+    pub(super) fn config(&self, path: &str) -> Option<Config> {
+        let znode = self.get(path).filter(|it| !it.data.is_empty())?;
+        content::read_config(&znode.data).ok()
     }
 
     /// Writes a configuration znode, unless it already has that content.

@@ -274,7 +274,13 @@ fn random_records(random: &mut Random, image: &Image, ids: &mut u128) -> Vec<Rec
             );
             records
         }
-        (2, Some(topic)) => vec![RemoveTopicRecord { topic_id: topic.id }.into()],
+        (2, Some(topic)) => vec![
+            RemoveTopicRecord {
+                topic_id: topic.id,
+                sets_logs_aside: false,
+            }
+            .into(),
+        ],
         (3..=5, Some(topic)) if topic.partition_count() > 0 => {
             let index = number(random, topic.partition_count() as u64);
             let partition = topic
@@ -429,6 +435,7 @@ fn large_topic_is_marked_for_deletion_then_cleaned_up() {
     fixture.commit(&records);
     let planned = fixture.commit(&[RemoveTopicRecord {
         topic_id: Uuid::from_u128(1),
+        sets_logs_aside: false,
     }
     .into()]);
     assert_eq!(planned.marked_for_deletion, ["large"]);

@@ -174,6 +174,7 @@ pub(crate) fn plan_writes(
         }
     }
     plan.write_configs(change)?;
+    plan.back_up_defaults(change);
     if !change.delta.features.is_empty() {
         plan.create_or_set(
             paths::FEATURES.to_owned(),
@@ -213,6 +214,19 @@ impl PlanBuilder<'_> {
             }
         }
         Ok(())
+    }
+
+    fn back_up_defaults(&mut self, change: &ImageChange<'_>) {
+        let resource = ConfigResource::all_brokers();
+        let config = change.after.config(&resource);
+        if change.delta.configs.contains_key(&resource)
+            || config.is_some() && !self.exists(paths::DEFAULTS_BACKUP)
+        {
+            self.create_or_set(
+                paths::DEFAULTS_BACKUP.to_owned(),
+                content::encode_config(config),
+            );
+        }
     }
 
     /// Changes only `keys`, because the others may have values on which the controller has yet to
@@ -275,8 +289,6 @@ impl PlanBuilder<'_> {
             let config = change.after.topic_config(name).cloned().unwrap_or_default();
             self.shared
                 .write_config(&paths::topic_config(name), &config);
-            // The request was not meant for this topic.
-            self.shared.delete(&paths::deletion(name));
         } else if change.incomplete_topic != Some(topic.id)
             && diff
                 .partitions
