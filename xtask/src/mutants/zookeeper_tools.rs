@@ -7,19 +7,43 @@ use super::foreign_state::test;
 pub(super) const TABLES: &[(&[Mutant], Finder)] = &[(
     &[
         Mutant {
+            name: "tools: a copied notification counts",
+            edits: &[edit(
+                "controller/metadata-store/src/zookeeper/election.rs",
+                "self.count_config_changes(effects);",
+                "if !MUTATED { self.count_config_changes(effects); }",
+            )],
+        },
+        Mutant {
+            name: "tools: a notification is missed during a disconnection",
+            edits: &[edit(
+                "controller/metadata-store/src/zookeeper/external_changes.rs",
+                "self.list_config_changes(effects);",
+                "if !MUTATED { self.list_config_changes(effects); }",
+            )],
+        },
+        Mutant {
+            name: "tools: lost defaults go unnoticed",
+            edits: &[edit(
+                "controller/metadata-store/src/zookeeper/znodes/read.rs",
+                "self.cache.contains_key(paths::HAS_DEFAULTS)",
+                "!MUTATED && self.cache.contains_key(paths::HAS_DEFAULTS)",
+            )],
+        },
+        Mutant {
+            name: "tools: a deleted history stays lost",
+            edits: &[edit(
+                "controller/metadata-store/src/zookeeper/external_requests.rs",
+                "if !is_history",
+                "if MUTATED || !is_history",
+            )],
+        },
+        Mutant {
             name: "tools: the current value is not written",
             edits: &[edit(
                 "controller/controller-core/src/configs.rs",
                 "cluster.settings.has_shared_configs",
                 "!MUTATED && cluster.settings.has_shared_configs",
-            )],
-        },
-        Mutant {
-            name: "tools: the latest notification expires",
-            edits: &[edit(
-                "controller/metadata-store/src/zookeeper/notifications.rs",
-                "*it != active",
-                "MUTATED || *it != active",
             )],
         },
         Mutant {
@@ -79,22 +103,6 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[(
             )],
         },
         Mutant {
-            name: "tools: a copied notification counts",
-            edits: &[edit(
-                "controller/metadata-store/src/zookeeper/notifications.rs",
-                "*path > *active.requests.last_notification",
-                "(MUTATED || *path > *active.requests.last_notification)",
-            )],
-        },
-        Mutant {
-            name: "tools: a notification is missed during a disconnection",
-            edits: &[edit(
-                "controller/metadata-store/src/zookeeper/external_changes.rs",
-                "list_config_changes(false,",
-                "list_config_changes(MUTATED,",
-            )],
-        },
-        Mutant {
             name: "tools: an empty znode has no settings",
             edits: &[edit(
                 "controller/metadata-store/src/zookeeper/znodes/read.rs",
@@ -116,14 +124,6 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[(
                 "controller/metadata-store/src/zookeeper/external_requests.rs",
                 "if is_config_lost(",
                 "if !MUTATED && is_config_lost(",
-            )],
-        },
-        Mutant {
-            name: "tools: the defaults have no backup",
-            edits: &[edit(
-                "controller/metadata-store/src/zookeeper/znodes/write.rs",
-                "plan.back_up_defaults(change);",
-                "if !MUTATED { plan.back_up_defaults(change); }",
             )],
         },
         Mutant {

@@ -110,8 +110,8 @@ pub use tokens::{KeysEndpoint, SigningKeys, TokenConfig};
 pub use topic::{CleanupPolicy, Compression, TimestampType, TopicConfig};
 pub use transactions::TransactionsConfig;
 pub use validate::{
-    DynamicScope, corrected_topic_value, validate_broker_dynamic, validate_topic,
-    validate_topic_overrides,
+    DynamicScope, corrected_topic_value, raised_topic_minimum, validate_broker_dynamic,
+    validate_topic, validate_topic_overrides,
 };
 pub use zookeeper::{ZookeeperConfig, ZookeeperLogin};
 pub use zookeeper_tls::ZookeeperTls;

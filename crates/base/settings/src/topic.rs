@@ -5,7 +5,7 @@ use std::borrow::Cow;
 
 use crate::broker::BrokerConfig;
 use crate::remote_topic::RemoteTopicSettings;
-use crate::setting::{Setting, list};
+use crate::setting::{Setting, UpdateMode, list};
 use crate::table::{broker_setting, topic_setting};
 
 /// The value of `cleanup.policy`.
@@ -142,6 +142,7 @@ fn lossless_value(setting: &Setting) -> Option<Cow<'static, str>> {
     Some(Cow::Borrowed(match setting.name {
         "retention.ms" | "retention.bytes" => "-1",
         "cleanup.policy" => "",
+        "min.compaction.lag.ms" | "delete.retention.ms" => "9223372036854775807",
         _ => return None,
     }))
 }
@@ -179,7 +180,10 @@ impl<'a> TopicSources<'_, 'a> {
                 setting.validate(text).is_ok() || setting.raised_minimum(text).is_some()
             })
         };
-        let dynamic_value = (self.dynamic)(name);
+        // Like Kafka, ignore a stored value of a setting that only the file can have.
+        let is_dynamic =
+            || broker_setting(name).is_some_and(|it| it.update != UpdateMode::ReadOnly);
+        let dynamic_value = (self.dynamic)(name).filter(|_| is_dynamic());
         // No version has accepted more than a number out of range, so the intent is unknown.
         if dynamic_value.is_some_and(|it| !valid(&it) && it.trim().parse::<i64>().is_err())
             && let Some(value) = lossless_value(setting)
@@ -283,6 +287,21 @@ mod tests {
             assert_eq!((config.retention_ms, config.retention_bytes), (None, None));
             assert!(!config.cleanup_policy.delete && !config.cleanup_policy.compact);
         }
+    }
+
+    #[test]
+    fn invalid_stored_compaction_delay_keeps_all_records() {
+        let invalid = |name: &str| name.ends_with(".ms").then_some("365d");
+        let config = TopicConfig::resolve(invalid, |_| None, &config(""));
+        assert_eq!(config.min_compaction_lag_ms, i64::MAX);
+        assert_eq!(config.delete_retention_ms, i64::MAX);
+    }
+
+    #[test]
+    fn stored_value_of_read_only_setting_is_ignored() {
+        let [in_file, stored] = resolve_static_and_dynamic("", "log.retention.hours", "1");
+        assert_eq!(in_file.retention_ms, Some(3_600_000));
+        assert_eq!(stored.retention_ms, Some(168 * 3_600_000));
     }
 
     #[test]

@@ -29,6 +29,12 @@ pub fn corrected_topic_value(key: &str, value: &str) -> Option<String> {
     }
 }
 
+/// Returns the current minimum if a topic override is valid only under Kafka 3's lower one.
+pub fn raised_topic_minimum(key: &str, value: &str) -> Option<i64> {
+    let (name, _) = topic_setting(key)?.synonyms.first()?;
+    broker_setting(name)?.raised_minimum(value)
+}
+
 /// Validates all overrides of a topic, individually and in combination. Returns the first error.
 pub fn validate_topic_overrides<'a>(
     settings: impl Iterator<Item = (&'a str, &'a str)>,

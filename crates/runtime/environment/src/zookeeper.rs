@@ -261,6 +261,8 @@ pub struct Stat {
     /// The session ID of an ephemeral znode's owner; zero for a persistent znode.
     pub ephemeral_owner: i64,
     pub child_count: i32,
+    /// The number of the next sequential child. It counts all children that were ever created.
+    pub next_sequence: i32,
 }
 
 #[derive(Clone, PartialEq, Eq, Debug)]

@@ -48,6 +48,7 @@ impl Tree {
             node.data.clone(),
             Stat {
                 child_count: children,
+                next_sequence: node.children_created,
                 ..node.stat
             },
         ))
@@ -267,6 +268,7 @@ impl Overlay<'_> {
                 let children = i32::try_from(count).unwrap_or(i32::MAX);
                 let new_stat = Stat {
                     child_count: children,
+                    next_sequence: self.next_sequence_number(path),
                     ..stat
                 };
                 Ok((

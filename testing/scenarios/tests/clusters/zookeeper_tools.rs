@@ -173,6 +173,7 @@ fn invalid_or_deleted_settings_of_a_tool_are_undone() {
     for data in [
         Some(r#"{"version":1,"config":{"cleanup.policy":"compcat"}}"#),
         Some(r#"{"version":1,"config":{"retention.ms":5}}"#),
+        Some(r#"{"version":1,"config":{"delete.retention.ms":"-1"}}"#),
         Some("{"),
         Some(""),
         None,
@@ -244,13 +245,8 @@ fn backup_that_is_copied_over_the_znodes_is_neither_applied_nor_undone() {
     fixture.run_for_secs(1);
     let backup = fixture.back_up_zookeeper().into_iter();
     let backup = Vec::from_iter(backup.filter(|it| it.0.starts_with("/config/")));
-    set(fixture, &config_path(TOPIC), RETENTION, "-1");
-    // The notification in the backup expires.
-    fixture.run_for_secs(31 * 60);
-    assert_eq!(
-        read(fixture, "/config/changes/config_change_0000000000"),
-        None
-    );
+    fixture.alter_config((TOPIC_RESOURCE, TOPIC), RETENTION, "-1");
+    delete(fixture, "/config/changes/config_change_0000000000");
     elect_again(fixture);
     fixture.run_for_secs(1);
     for (path, data) in backup.iter().rev() {
@@ -265,14 +261,12 @@ fn backup_that_is_copied_over_the_znodes_is_neither_applied_nor_undone() {
 
 #[test]
 fn corrupt_or_emptied_znode_without_a_notification_loses_nothing() {
-    for (data, wait_secs) in [("{", 10), ("", 10), ("", 0)] {
+    for data in ["{", ""] {
         let fixture = &mut start(RETENTION_OF_20_S);
         fixture.alter_config((TOPIC_RESOURCE, TOPIC), RETENTION, "-1");
-        let before = settings(fixture, TOPIC);
         put(fixture, &config_path(TOPIC), data);
-        fixture.run_for_secs(wait_secs);
+        fixture.run_for_secs(10);
         elect_again(fixture);
-        assert_eq!(settings(fixture, TOPIC) == before, wait_secs > 0);
         fixture.run_for_secs(60);
         assert_recovers_with(fixture, &[0]);
     }
@@ -317,6 +311,40 @@ fn lower_min_isr_that_a_new_controller_finds_clears_the_elr() {
     elect_again(fixture);
     fixture.run_for_ms(100);
     assert_eq!(fixture.partition(TOPIC, 0).eligible_leaders, []);
+}
+
+#[test]
+fn copied_notification_with_a_high_number_hides_no_change_of_a_tool() {
+    let fixture = &mut start("");
+    put(fixture, "/config/changes/config_change_0000000057", "");
+    for value in ["-1", "9000000"] {
+        fixture.run_for_secs(1);
+        set(fixture, &config_path(TOPIC), RETENTION, value);
+        fixture.run_for_secs(1);
+        assert_eq!(settings(fixture, TOPIC)[RETENTION], value);
+        elect_again(fixture);
+    }
+}
+
+#[test]
+fn deleted_history_is_written_again() {
+    let fixture = &mut start("");
+    delete(fixture, "/config/brokers/-1");
+    fixture.run_for_secs(6);
+    let history = settings_of(fixture, &ConfigResource::internal());
+    assert_eq!(znode_settings(fixture, "/config/brokers/-1"), Some(history));
+}
+
+#[test]
+fn lost_defaults_bring_back_no_short_retention() {
+    let fixture = &mut start("");
+    set(fixture, DEFAULTS, "log.retention.ms", "3600000");
+    fixture.run_for_secs(1);
+    delete(fixture, DEFAULTS);
+    fixture.run_for_secs(10);
+    elect_again(fixture);
+    let defaults = settings_of(fixture, &ConfigResource::all_brokers());
+    assert_eq!(defaults["log.retention.ms"], "-1");
 }
 
 #[test]

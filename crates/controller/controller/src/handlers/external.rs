@@ -13,7 +13,7 @@ use protocol::messages::incremental_alter_configs::IncrementalAlterConfigsReques
 use protocol::messages::incremental_alter_configs::request::{
     AlterConfigsResource, AlterableConfig,
 };
-use settings::{corrected_topic_value, topic_setting};
+use settings::{raised_topic_minimum, topic_setting};
 use timeline::Trigger;
 use timeline_core::Cause;
 use types::TopicId;
@@ -54,10 +54,10 @@ fn alter_config(
     let is_topic = resource.resource_type == ConfigResourceType::TOPIC;
     let mut values = values.clone();
     for (key, value) in values.iter_mut().filter(|_| is_topic) {
-        let corrected = value
+        let minimum = value
             .as_deref()
-            .and_then(|it| corrected_topic_value(key, it));
-        *value = corrected.map(Arc::from).or(value.take());
+            .and_then(|it| raised_topic_minimum(key, it));
+        *value = minimum.map(|it| it.to_string().into()).or(value.take());
     }
     let error = match alter_all(context, resource, &values) {
         (_, Some(error)) => error,

@@ -459,7 +459,7 @@ impl Zookeeper {
         self.report_leader(epoch, Some(self.settings.node), effects);
         effects.events.push(StoreEvent::Elected { epoch });
         self.report_sessions(effects);
-        self.list_config_changes(true, effects);
+        self.count_config_changes(effects);
         self.send_queued_writes(now, effects);
     }
 

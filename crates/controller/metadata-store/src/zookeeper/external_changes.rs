@@ -29,7 +29,7 @@ impl Zookeeper {
             self.list_shared(root, effects);
         }
         // Last, so that a notification is read after the change that it announces.
-        self.list_config_changes(false, effects);
+        self.list_config_changes(effects);
     }
 
     pub(super) fn refresh_shared(&mut self, path: &str, effects: &mut Effects) {

@@ -36,8 +36,8 @@ pub(super) struct ExternalRequests {
     due_at: Option<Instant>,
     /// Paths whose repair waits for a turn to write.
     repairs: BTreeSet<String>,
-    /// The path of the latest notification. Earlier ones can only be copies.
-    pub(super) last_notification: String,
+    /// The lowest number of a new notification. One that appears with a lower number is a copy.
+    pub(super) next_notification: i32,
 }
 
 impl ExternalRequests {
@@ -114,14 +114,13 @@ impl ExternalRequests {
                 Step::Repair => Ok(None),
                 _ => requested_change(&path, image, shared),
             };
-            // Operators delete the znode of a broker that its settings keep from starting.
-            let may_be_deleted = paths::below(&path, paths::BROKER_CONFIGS).is_some()
-                && path != paths::BROKER_DEFAULTS;
+            // The operator may want to be rid of lost settings, but not of the metadata's history.
+            let is_history = paths::parse_config_path(&path) == Some(ConfigResource::internal());
             match (step, change) {
                 (Step::Report, Ok(Some(change))) => requests.push(ExternalRequest { path, change }),
                 (Step::AwaitNotification, Ok(None)) => {}
                 (_, Ok(Some(_))) => warn_of_missing_notification(&path),
-                (Step::AwaitNotification, Err(Unusable::Lost)) if may_be_deleted => {
+                (Step::AwaitNotification, Err(Unusable::Lost)) if !is_history => {
                     warn_of_missing_notification(&path);
                 }
                 (_, Ok(None)) => drop(self.repairs.insert(path)),

@@ -35,45 +35,57 @@ impl OldNotifications {
 }
 
 impl Zookeeper {
-    /// Lists the notifications of configurations. Those that `are_applied` are not read.
-    pub(super) fn list_config_changes(&mut self, are_applied: bool, effects: &mut Effects) {
-        let children = Operation::Children(paths::CONFIG_CHANGES.to_owned());
-        self.submit(
-            OperationPurpose::ConfigChanges { are_applied },
-            children,
+    /// Reads the number of the next notification of a configuration.
+    pub(super) fn count_config_changes(&mut self, effects: &mut Effects) {
+        self.read_znode(
+            OperationPurpose::ConfigChangeCount,
+            paths::CONFIG_CHANGES,
             effects,
         );
     }
 
+    pub(super) fn on_config_change_count(
+        &mut self,
+        result: Result<OperationResponse, ZookeeperError>,
+    ) {
+        if let (Role::Active(active), Ok(OperationResponse::Node(_, stat))) =
+            (&mut self.role, result)
+        {
+            active.requests.next_notification = stat.next_sequence;
+        }
+    }
+
+    /// Reads the notifications that were created while this node was disconnected.
+    pub(super) fn list_config_changes(&mut self, effects: &mut Effects) {
+        let children = Operation::Children(paths::CONFIG_CHANGES.to_owned());
+        self.submit(OperationPurpose::ConfigChanges, children, effects);
+        self.count_config_changes(effects);
+    }
+
     pub(super) fn on_config_changes(
         &mut self,
-        are_applied: bool,
         result: Result<OperationResponse, ZookeeperError>,
         effects: &mut Effects,
     ) {
         if let Ok(OperationResponse::Children(names)) = result {
             for name in names {
-                let path = format!("{}/{name}", paths::CONFIG_CHANGES);
-                self.on_config_change_created(&path, are_applied, effects);
+                self.read_if_new(&format!("{}/{name}", paths::CONFIG_CHANGES), effects);
             }
         }
     }
 
-    pub(super) fn on_config_change_created(
-        &mut self,
-        path: &str,
-        is_applied: bool,
-        effects: &mut Effects,
-    ) {
-        // The sequence numbers have a fixed width, so the paths sort by age.
-        if let Role::Active(active) = &mut self.role
-            && path.starts_with(paths::CONFIG_CHANGE_PREFIX)
-            && *path > *active.requests.last_notification
+    /// Handles the creation of `/config/changes` or one of its children.
+    pub(super) fn on_config_change_created(&mut self, path: &str, effects: &mut Effects) {
+        self.read_if_new(path, effects);
+        self.count_config_changes(effects);
+    }
+
+    fn read_if_new(&mut self, path: &str, effects: &mut Effects) {
+        let number = path.strip_prefix(paths::CONFIG_CHANGE_PREFIX);
+        if let Role::Active(active) = &self.role
+            && number.and_then(|it| it.parse().ok()) >= Some(active.requests.next_notification)
         {
-            path.clone_into(&mut active.requests.last_notification);
-            if !is_applied {
-                self.read_znode(OperationPurpose::ConfigChange, path, effects);
-            }
+            self.read_znode(OperationPurpose::ConfigChange, path, effects);
         }
     }
 
@@ -129,8 +141,6 @@ impl Zookeeper {
             let names = names.iter().filter(|name| is_notification(name));
             let paths = names.take(DELETIONS_PER_ROUND_MAX);
             let paths = paths.map(|name| format!("{parent}/{name}"));
-            // The latest one lets the next controller recognize copies of earlier ones.
-            let paths = paths.filter(|it| *it != active.requests.last_notification);
             active.old_notifications.paths.extend(paths);
         }
     }

@@ -51,11 +51,10 @@ pub(super) enum OperationPurpose {
     Shared(String),
     SharedChildren(String),
     /// Lists the notifications under `/config/changes`.
-    ConfigChanges {
-        are_applied: bool,
-    },
+    ConfigChanges,
     /// Reads one of them.
     ConfigChange,
+    ConfigChangeCount,
     /// Lists the change notifications under a parent znode.
     Notifications(&'static str),
     /// Deletes a znode that may no longer exist.
@@ -344,9 +343,8 @@ impl Zookeeper {
             OperationPurpose::SharedChildren(path) => {
                 self.on_shared_children(&path, result, effects)
             }
-            OperationPurpose::ConfigChanges { are_applied } => {
-                self.on_config_changes(are_applied, result, effects)
-            }
+            OperationPurpose::ConfigChanges => self.on_config_changes(result, effects),
+            OperationPurpose::ConfigChangeCount => self.on_config_change_count(result),
             OperationPurpose::ConfigChange => self.on_config_change(now, result),
             OperationPurpose::Notifications(parent) => self.on_notifications(parent, result),
             OperationPurpose::Resignation | OperationPurpose::Deletion => {}
@@ -391,8 +389,8 @@ impl Zookeeper {
             self.on_cached_znode_changed(path, change, effects);
         } else if is_shared(path) {
             self.refresh_shared(path, effects);
-        } else if change == Change::Created {
-            self.on_config_change_created(path, false, effects);
+        } else if change == Change::Created && path.starts_with(paths::CONFIG_CHANGES) {
+            self.on_config_change_created(path, effects);
         }
     }
 }

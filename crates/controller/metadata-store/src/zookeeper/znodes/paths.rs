@@ -36,8 +36,8 @@ pub(crate) const FEATURES: &str = "/highwater/features";
 /// Backup of the next producer ID, because an operator may delete Kafka's znode or restore an older
 /// version.
 pub(crate) const NEXT_PRODUCER_ID: &str = "/highwater/producer_ids";
-/// Backup of [`BROKER_DEFAULTS`], whose loss could shorten the retention of all topics.
-pub(crate) const DEFAULTS_BACKUP: &str = "/highwater/defaults";
+/// An empty znode that shows that [`BROKER_DEFAULTS`] must exist.
+pub(crate) const HAS_DEFAULTS: &str = "/highwater/has_defaults";
 pub(crate) const TOPIC_EXTRAS: &str = "/highwater/topics";
 pub(crate) const OTHER_CONFIGS: &str = "/highwater/config";
 pub(crate) const SECURITY: &str = "/highwater/security";
@@ -136,7 +136,7 @@ pub(crate) fn metadata_roots() -> impl Iterator<Item = &'static str> {
         CONTROLLERS,
         FEATURES,
         NEXT_PRODUCER_ID,
-        DEFAULTS_BACKUP,
+        HAS_DEFAULTS,
         TOPIC_EXTRAS,
         SECURITY,
     ];

@@ -55,9 +55,8 @@ pub(crate) fn read_scope(path: &str) -> ReadScope {
         ["brokers", "topics", _, "partitions", _] => ReadScope::Presence,
         ["brokers", "topics", _, "partitions", _, "state"] => ReadScope::Data,
         ["admin", "delete_topics", _] | ["config", "topics" | "brokers", _] => ReadScope::Data,
-        ["latest_producer_id_block"] | ["highwater", "features" | "producer_ids" | "defaults"] => {
-            ReadScope::Data
-        }
+        ["latest_producer_id_block"]
+        | ["highwater", "features" | "producer_ids" | "has_defaults"] => ReadScope::Data,
         ["highwater", "brokers" | "controllers" | "security", _] => ReadScope::Data,
         ["highwater", "config" | "topics", _, _] => ReadScope::Data,
         _ => ReadScope::Nothing,
@@ -260,26 +259,26 @@ impl TreeReader<'_> {
             }
         }
         if extras_match_topic {
-            self.check_topic_config(name);
+            self.check_config(&paths::topic_config(name), &ConfigResource::topic(name), "");
         }
         Ok(())
     }
 
-    /// Disables the retention of a topic whose settings are lost. It may have been compacted, or
-    /// had a longer retention than the default.
-    fn check_topic_config(&mut self, topic: &str) {
-        let path = paths::topic_config(topic);
-        if !is_config_lost(self.cache, &path) {
+    /// Disables the retention of a resource whose settings are lost. They may have enabled
+    /// compaction, or a longer retention. The names of its settings start with `prefix`.
+    fn check_config(&mut self, path: &str, resource: &ConfigResource, prefix: &str) {
+        if !is_config_lost(self.cache, path) {
             return;
         }
         tracing::error!(
             path,
-            "the znode with a topic's settings is missing or empty, so its retention is \
-             unlimited: set them again with `highwater config set topic`"
+            "a znode with settings is missing or empty, so {prefix}retention.ms and \
+             {prefix}retention.bytes are now unlimited: set them and the others again with \
+             `highwater config set`"
         );
         for name in ["retention.ms", "retention.bytes"] {
-            let record = ConfigResource::topic(topic).record(name, Some("-1".to_owned()));
-            self.push(&path, record);
+            let record = resource.record(&format!("{prefix}{name}"), Some("-1".to_owned()));
+            self.push(path, record);
         }
     }
 
@@ -384,14 +383,12 @@ impl TreeReader<'_> {
                 self.read_config(path, &resource, data);
             }
         }
-        if let Some((data, _)) = self.cache.get(paths::DEFAULTS_BACKUP)
-            && is_config_lost(self.cache, paths::BROKER_DEFAULTS)
-        {
-            tracing::error!(
-                path = paths::BROKER_DEFAULTS,
-                "the znode with the cluster's default settings is missing or empty: restoring it"
+        if self.cache.contains_key(paths::HAS_DEFAULTS) {
+            self.check_config(
+                paths::BROKER_DEFAULTS,
+                &ConfigResource::all_brokers(),
+                "log.",
             );
-            self.read_config(paths::DEFAULTS_BACKUP, &ConfigResource::all_brokers(), data);
         }
     }
 

@@ -174,7 +174,14 @@ pub(crate) fn plan_writes(
         }
     }
     plan.write_configs(change)?;
-    plan.back_up_defaults(change);
+    if change
+        .after
+        .config(&ConfigResource::all_brokers())
+        .is_some()
+        && !plan.exists(paths::HAS_DEFAULTS)
+    {
+        plan.create_or_set(paths::HAS_DEFAULTS.to_owned(), Bytes::new());
+    }
     if !change.delta.features.is_empty() {
         plan.create_or_set(
             paths::FEATURES.to_owned(),
@@ -214,19 +221,6 @@ impl PlanBuilder<'_> {
             }
         }
         Ok(())
-    }
-
-    fn back_up_defaults(&mut self, change: &ImageChange<'_>) {
-        let resource = ConfigResource::all_brokers();
-        let config = change.after.config(&resource);
-        if change.delta.configs.contains_key(&resource)
-            || config.is_some() && !self.exists(paths::DEFAULTS_BACKUP)
-        {
-            self.create_or_set(
-                paths::DEFAULTS_BACKUP.to_owned(),
-                content::encode_config(config),
-            );
-        }
     }
 
     /// Changes only `keys`, because the others may have values on which the controller has yet to

@@ -297,7 +297,7 @@ fn read_string(frame: &mut Bytes) -> DecodeResult<String> {
 fn read_stat(frame: &mut Bytes) -> DecodeResult<Stat> {
     let (created, modified) = (read_i64(frame)?, read_i64(frame)?);
     let (_made_at, _changed_at) = (read_i64(frame)?, read_i64(frame)?);
-    let (version, _children_version, _access_version) =
+    let (version, children_version, _access_version) =
         (read_i32(frame)?, read_i32(frame)?, read_i32(frame)?);
     let owner = read_i64(frame)?;
     let (_bytes, children) = (read_i32(frame)?, read_i32(frame)?);
@@ -308,6 +308,8 @@ fn read_stat(frame: &mut Bytes) -> DecodeResult<Stat> {
         version,
         ephemeral_owner: owner,
         child_count: children,
+        // The version counts creations and deletions, and the children are their difference.
+        next_sequence: children_version.midpoint(children),
     })
 }
 
