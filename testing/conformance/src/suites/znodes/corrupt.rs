@@ -17,7 +17,13 @@ const STATE_ZNODE: &str = "/brokers/topics/orders/partitions/0/state";
 const EPOCH_ZNODE: &str = "/controller_epoch";
 const CLUSTER_ID_ZNODE: &str = "/cluster/id";
 /// Znodes that every election changes.
-const ELECTION_ZNODES: [&str; 3] = ["/controller", EPOCH_ZNODE, "/highwater/commit"];
+const ELECTION_ZNODES: [&str; 5] = [
+    "/controller",
+    EPOCH_ZNODE,
+    "/highwater",
+    "/highwater/commit",
+    "/config/brokers/-1",
+];
 
 /// The corrupt data for a znode (`None` deletes it), and the expected log message.
 struct Corruption {

@@ -22,7 +22,24 @@ const TIMEOUT: Duration = Duration::from_secs(60);
 /// first.
 const KILLED_BROKER: i32 = 2;
 
-pub const INTENDED_DIFFERENCES: [IntendedDifference; 5] = [
+pub const INTENDED_DIFFERENCES: [IntendedDifference; 7] = [
+    IntendedDifference {
+        step: "",
+        path: "/config/brokers/-1",
+        field: "",
+        allows: |kafka, _| kafka.is_null(),
+        reason: "Highwater records the history of the metadata, which reveals a restore",
+    },
+    IntendedDifference {
+        step: "",
+        path: "/latest_producer_id_block",
+        field: "block_end",
+        allows: |kafka, ours| {
+            let id = |value: &serde_json::Value| value.as_str()?.parse::<i64>().ok();
+            id(kafka).is_some_and(|it| (it..1 << 53).contains(&id(ours).unwrap_or(-1)))
+        },
+        reason: "producer IDs start from the clock, so that none is reused after a restore",
+    },
     IntendedDifference {
         step: "",
         path: "/config/changes/*",
