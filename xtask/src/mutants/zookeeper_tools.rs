@@ -7,6 +7,22 @@ use super::foreign_state::test;
 pub(super) const TABLES: &[(&[Mutant], Finder)] = &[(
     &[
         Mutant {
+            name: "tools: a restored leader epoch is ignored",
+            edits: &[edit(
+                "broker/replicas/src/partitions/epoch_ahead.rs",
+                "if epoch < applied",
+                "if !MUTATED && epoch < applied",
+            )],
+        },
+        Mutant {
+            name: "tools: the older znode of a topic with a dot wins",
+            edits: &[edit(
+                "controller/metadata-store/src/zookeeper/znodes/read.rs",
+                "(is_outdated ||",
+                "(!MUTATED && is_outdated ||",
+            )],
+        },
+        Mutant {
             name: "tools: a copied notification counts",
             edits: &[edit(
                 "controller/metadata-store/src/zookeeper/election.rs",

@@ -142,6 +142,7 @@ fn lossless_value(setting: &Setting) -> Option<Cow<'static, str>> {
     Some(Cow::Borrowed(match setting.name {
         "retention.ms" | "retention.bytes" => "-1",
         "cleanup.policy" => "",
+        "remote.storage.enable" => "true",
         "min.compaction.lag.ms" | "delete.retention.ms" => "9223372036854775807",
         _ => return None,
     }))
@@ -295,6 +296,16 @@ mod tests {
         let config = TopicConfig::resolve(invalid, |_| None, &config(""));
         assert_eq!(config.min_compaction_lag_ms, i64::MAX);
         assert_eq!(config.delete_retention_ms, i64::MAX);
+    }
+
+    #[test]
+    fn invalid_stored_flag_does_not_disable_remote_storage() {
+        let invalid = |name: &str| (name == "remote.storage.enable").then_some("ture");
+        assert!(
+            TopicConfig::resolve(invalid, |_| None, &config(""))
+                .remote
+                .enabled
+        );
     }
 
     #[test]

@@ -13,7 +13,7 @@ use serde_json::json;
 use types::BrokerId;
 
 use crate::ledger::{
-    REPLICAS, assert_recovers_with, recover, set_aside, setups, start_ledger, stored,
+    REPLICAS, assert_recovers_with, recover, set_aside, setups, start_ledger, stored, write,
 };
 
 type Settings = BTreeMap<String, String>;
@@ -416,6 +416,26 @@ fn backup_that_is_copied_without_the_history_is_a_rollback() {
 }
 
 #[test]
+fn partition_recovers_after_a_tool_restores_its_state() {
+    for is_former_leader_down in [false, true] {
+        let fixture = &mut start("auto.leader.rebalance.enable=false\n");
+        let path = &format!("/brokers/topics/{TOPIC}/partitions/0/state");
+        let backup = read(fixture, path).unwrap();
+        fixture.stop_node(1);
+        write(fixture, 1);
+        if !is_former_leader_down {
+            recover(fixture);
+        }
+        put(fixture, path, &backup);
+        elect_again(fixture);
+        fixture.run_for_secs(5);
+        recover(fixture);
+        write(fixture, 2);
+        assert_recovers_with(fixture, &[0, 1, 2]);
+    }
+}
+
+#[test]
 fn marker_of_a_tool_spares_a_later_topic() {
     let fixture = &mut start("");
     put(fixture, &marker("later"), "");
@@ -448,11 +468,11 @@ fn tool_finds_the_settings_of_a_topic_with_a_leading_dot() {
     assert_eq!(read(fixture, escaped), None);
     // An earlier release stored them under an escaped name.
     (0..4).for_each(|member| fixture.cluster.crash(member, Crash::Process));
-    set(fixture, escaped, RETENTION, "-1");
+    set(fixture, escaped, "segment.ms", "6000");
     fixture.run_for_secs(30);
     recover(fixture);
     let expected = settings(fixture, ".dot");
-    assert_eq!(expected.len(), 2);
+    assert_eq!(expected["segment.ms"], "6000");
     assert_eq!(
         znode_settings(fixture, &config_path(".dot")),
         Some(expected)

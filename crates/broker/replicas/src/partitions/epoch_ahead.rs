@@ -10,7 +10,8 @@ use super::HostedPartition;
 
 impl HostedPartition {
     /// Returns the log's latest epoch if broker `local` is the leader, but needs a higher epoch.
-    /// In any role, also notes whether the metadata has issued that epoch.
+    /// In any role, also notes whether the metadata has issued that epoch, and returns the
+    /// replica's own if the metadata has gone back from it.
     pub(super) fn check_epoch_ahead(
         &self,
         local: BrokerId,
@@ -19,7 +20,18 @@ impl HostedPartition {
         let epoch = registration.leader_epoch;
         let mut state = self.lock();
         let was_ahead = state.epoch_ahead.take().is_some();
-        if !(was_ahead || epoch > state.replica.leader_epoch()) {
+        let applied = state.replica.leader_epoch();
+        if epoch < applied {
+            // Only the partition's znodes were restored, so there is no rollback.
+            tracing::warn!(
+                partition = %self.name,
+                "the leader epoch has gone back from {applied} to {epoch}: the partition is \
+                 unavailable until the controller has raised it"
+            );
+            state.epoch_ahead = Some(applied);
+            return Some(applied);
+        }
+        if !(was_ahead || epoch > applied) {
             return None;
         }
         // A read error is handled when the replica starts to lead or to fetch.

@@ -85,8 +85,8 @@ impl OpenedDirectories {
         for directory in &self.open {
             if let Some(other) = seen.insert(directory.id(), directory) {
                 return Err(LogError::Inconsistent(format!(
-                    "{} and {} have the same directory.id={}: one is a copy of the other, and \
-                     only one may be in log.dirs; to use the other as a new directory, empty it",
+                    "{} and {} have the same directory.id={}: one is a copy of the other, or a \
+                     link or second mount of it. Remove one of them from log.dirs",
                     other.path().display(),
                     directory.path().display(),
                     directory.id()

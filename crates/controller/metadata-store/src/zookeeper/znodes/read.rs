@@ -377,7 +377,14 @@ impl TreeReader<'_> {
                     continue;
                 };
                 let is_topic = resource.resource_type == ConfigResourceType::TOPIC;
-                if is_topic && !has_topic(self.cache, &resource.name) {
+                // Earlier releases escape a leading dot. That znode exists only if it is newer.
+                let escaped = resource
+                    .name
+                    .strip_prefix('.')
+                    .map(|it| format!("{parent}/%2E{it}"));
+                let is_outdated =
+                    escaped.is_some_and(|it| it != path && self.cache.contains_key(&it));
+                if is_topic && (is_outdated || !has_topic(self.cache, &resource.name)) {
                     continue;
                 }
                 self.read_config(path, &resource, data);
