@@ -7,6 +7,14 @@ use super::foreign_state::test;
 pub(super) const TABLES: &[(&[Mutant], Finder)] = &[(
     &[
         Mutant {
+            name: "tools: a restored parent resets the notifications",
+            edits: &[edit(
+                "controller/metadata-store/src/zookeeper/notifications.rs",
+                ".max(*next)",
+                ".max(if MUTATED { 0 } else { *next })",
+            )],
+        },
+        Mutant {
             name: "tools: a restored leader epoch is ignored",
             edits: &[edit(
                 "broker/replicas/src/partitions/epoch_ahead.rs",
@@ -50,8 +58,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[(
             name: "tools: a deleted history stays lost",
             edits: &[edit(
                 "controller/metadata-store/src/zookeeper/external_requests.rs",
-                "if !is_history",
-                "if MUTATED || !is_history",
+                "if may_be_deleted",
+                "if MUTATED || may_be_deleted",
             )],
         },
         Mutant {

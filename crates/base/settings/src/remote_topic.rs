@@ -6,6 +6,7 @@ use types::{LeaderEpoch, TopicId, TopicName};
 
 use crate::error::ConfigError;
 use crate::topic::TopicSources;
+use crate::validate::validate_topic;
 
 /// The value of `local.retention.*` that stands for the total retention.
 const TOTAL_RETENTION: i64 = -2;
@@ -48,10 +49,13 @@ impl RemoteTopicSettings {
     pub(crate) fn read(sources: &TopicSources<'_, '_>) -> Self {
         let (time, size) = (Limits::read(sources, "ms"), Limits::read(sources, "bytes"));
         let milliseconds = |value: i64| (value >= 0).then_some(value);
+        let flag = (sources.topic)(Self::ENABLE_KEY);
+        let is_valid = flag.is_none_or(|it| validate_topic(Self::ENABLE_KEY, it.trim()).is_ok());
         Self {
             enabled: sources.boolean(Self::ENABLE_KEY),
             copy_disabled: sources.boolean("remote.log.copy.disable"),
-            delete_on_disable: sources.boolean("remote.log.delete.on.disable"),
+            // An invalid flag counts as false, but may have been meant as true.
+            delete_on_disable: is_valid && sources.boolean("remote.log.delete.on.disable"),
             local_retention_ms: milliseconds(time.effective_local()),
             local_retention_bytes: u64::try_from(size.effective_local()).ok(),
             copy_lag_ms: milliseconds(time.effective_copy_lag()),

@@ -5,7 +5,7 @@ use std::borrow::Cow;
 
 use crate::broker::BrokerConfig;
 use crate::remote_topic::RemoteTopicSettings;
-use crate::setting::{Setting, UpdateMode, list};
+use crate::setting::{Setting, list};
 use crate::table::{broker_setting, topic_setting};
 
 /// The value of `cleanup.policy`.
@@ -99,7 +99,13 @@ impl TopicConfig {
         let policy = sources.text("cleanup.policy");
         let has = |word| list(&policy).any(|entry| entry == word);
         let retention_bytes = sources.long("retention.bytes");
-        let retention_ms = sources.long("retention.ms");
+        // Kafka ignores a stored `log.retention.hours` or `.minutes`, but older releases apply it.
+        let changeable = |name: &str| dynamic(name).filter(|_| name == "log.retention.ms");
+        let as_in_kafka = TopicSources {
+            dynamic: &changeable,
+            ..sources
+        };
+        let [one, other] = [&sources, &as_in_kafka].map(|it| it.long("retention.ms"));
         let internal = topic("internal.segment.bytes").and_then(|text| text.trim().parse().ok());
         Self {
             cleanup_policy: CleanupPolicy {
@@ -122,7 +128,7 @@ impl TopicConfig {
             min_insync_replicas: sources.unsigned_int("min.insync.replicas"),
             preallocate: sources.boolean("preallocate"),
             retention_bytes: u64::try_from(retention_bytes).ok(),
-            retention_ms: (retention_ms >= 0).then_some(retention_ms),
+            retention_ms: (one.min(other) >= 0).then_some(one.max(other)),
             segment_bytes: internal.unwrap_or_else(|| sources.unsigned_int("segment.bytes")),
             segment_index_bytes: sources.unsigned_int("segment.index.bytes"),
             segment_jitter_ms: sources.long("segment.jitter.ms"),
@@ -142,7 +148,6 @@ fn lossless_value(setting: &Setting) -> Option<Cow<'static, str>> {
     Some(Cow::Borrowed(match setting.name {
         "retention.ms" | "retention.bytes" => "-1",
         "cleanup.policy" => "",
-        "remote.storage.enable" => "true",
         "min.compaction.lag.ms" | "delete.retention.ms" => "9223372036854775807",
         _ => return None,
     }))
@@ -181,10 +186,7 @@ impl<'a> TopicSources<'_, 'a> {
                 setting.validate(text).is_ok() || setting.raised_minimum(text).is_some()
             })
         };
-        // Like Kafka, ignore a stored value of a setting that only the file can have.
-        let is_dynamic =
-            || broker_setting(name).is_some_and(|it| it.update != UpdateMode::ReadOnly);
-        let dynamic_value = (self.dynamic)(name).filter(|_| is_dynamic());
+        let dynamic_value = (self.dynamic)(name);
         // No version has accepted more than a number out of range, so the intent is unknown.
         if dynamic_value.is_some_and(|it| !valid(&it) && it.trim().parse::<i64>().is_err())
             && let Some(value) = lossless_value(setting)
@@ -299,20 +301,22 @@ mod tests {
     }
 
     #[test]
-    fn invalid_stored_flag_does_not_disable_remote_storage() {
-        let invalid = |name: &str| (name == "remote.storage.enable").then_some("ture");
-        assert!(
-            TopicConfig::resolve(invalid, |_| None, &config(""))
-                .remote
-                .enabled
-        );
+    fn invalid_stored_flag_neither_enables_nor_deletes_remote_storage() {
+        let stored = |name: &str| match name {
+            "remote.storage.enable" => Some("ture"),
+            "remote.log.delete.on.disable" => Some("true"),
+            _ => None,
+        };
+        let remote = TopicConfig::resolve(stored, |_| None, &config("")).remote;
+        assert!(!remote.enabled && !remote.delete_on_disable);
     }
 
     #[test]
-    fn stored_value_of_read_only_setting_is_ignored() {
-        let [in_file, stored] = resolve_static_and_dynamic("", "log.retention.hours", "1");
-        assert_eq!(in_file.retention_ms, Some(3_600_000));
-        assert_eq!(stored.retention_ms, Some(168 * 3_600_000));
+    fn stored_read_only_setting_can_only_lengthen_the_retention() {
+        for (value, hours) in [("1", Some(168)), ("8760", Some(8760)), ("-1", None)] {
+            let [_, stored] = resolve_static_and_dynamic("", "log.retention.hours", value);
+            assert_eq!(stored.retention_ms, hours.map(|it| it * 3_600_000));
+        }
     }
 
     #[test]

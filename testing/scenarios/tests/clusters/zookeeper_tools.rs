@@ -23,7 +23,7 @@ const DEFAULTS: &str = "/config/brokers/<default>";
 const RETENTION_OF_20_S: &str = "log.retention.ms=20000\nlog.retention.check.interval.ms=1000\n";
 
 fn start(properties: &str) -> Fixture {
-    start_ledger(1, setups().nth(2).unwrap(), properties)
+    start_ledger(1, setups().nth(2).expect("ZooKeeper"), properties)
 }
 
 fn config_path(topic: &str) -> String {
@@ -35,7 +35,7 @@ fn marker(topic: &str) -> String {
 }
 
 fn read(fixture: &Fixture, path: &str) -> Option<String> {
-    let (data, _) = fixture.cluster.simulation.zookeeper().unwrap().get(path)?;
+    let (data, _) = fixture.cluster.simulation.zookeeper()?.get(path)?;
     Some(String::from_utf8_lossy(&data).into_owned())
 }
 
@@ -327,12 +327,34 @@ fn copied_notification_with_a_high_number_hides_no_change_of_a_tool() {
 }
 
 #[test]
-fn deleted_history_is_written_again() {
+fn deleted_settings_and_history_are_written_again() {
     let fixture = &mut start("");
-    delete(fixture, "/config/brokers/-1");
-    fixture.run_for_secs(6);
-    let history = settings_of(fixture, &ConfigResource::internal());
-    assert_eq!(znode_settings(fixture, "/config/brokers/-1"), Some(history));
+    for (path, resource) in [
+        ("/config/brokers/-1", ConfigResource::internal()),
+        (DEFAULTS, ConfigResource::all_brokers()),
+        (&config_path(TOPIC), ConfigResource::topic(TOPIC)),
+    ] {
+        delete(fixture, path);
+        fixture.run_for_secs(6);
+        let expected = settings_of(fixture, &resource);
+        assert_eq!(znode_settings(fixture, path), Some(expected));
+    }
+}
+
+#[test]
+fn notification_under_a_restored_parent_is_no_request_of_a_tool() {
+    let fixture = &mut start("");
+    let copy = "/config/changes/config_change_0000000000";
+    set(fixture, &config_path(TOPIC), RETENTION, "-1");
+    fixture.run_for_secs(1);
+    delete(fixture, copy);
+    delete(fixture, "/config/changes");
+    put(fixture, "/config/changes", "");
+    fixture.run_for_secs(1);
+    set(fixture, &config_path(TOPIC), RETENTION, "1000");
+    fixture.run_for_secs(1);
+    assert!(read(fixture, copy).is_some());
+    assert_eq!(settings(fixture, TOPIC)[RETENTION], "-1");
 }
 
 #[test]
@@ -341,7 +363,6 @@ fn lost_defaults_bring_back_no_short_retention() {
     set(fixture, DEFAULTS, "log.retention.ms", "3600000");
     fixture.run_for_secs(1);
     delete(fixture, DEFAULTS);
-    fixture.run_for_secs(10);
     elect_again(fixture);
     let defaults = settings_of(fixture, &ConfigResource::all_brokers());
     assert_eq!(defaults["log.retention.ms"], "-1");

@@ -114,13 +114,14 @@ impl ExternalRequests {
                 Step::Repair => Ok(None),
                 _ => requested_change(&path, image, shared),
             };
-            // The operator may want to be rid of lost settings, but not of the metadata's history.
-            let is_history = paths::parse_config_path(&path) == Some(ConfigResource::internal());
+            // Operators delete the znode of a broker that its settings keep from starting.
+            let broker = paths::below(&path, paths::BROKER_CONFIGS);
+            let may_be_deleted = broker.is_some_and(|id| id.parse::<u32>().is_ok());
             match (step, change) {
                 (Step::Report, Ok(Some(change))) => requests.push(ExternalRequest { path, change }),
                 (Step::AwaitNotification, Ok(None)) => {}
                 (_, Ok(Some(_))) => warn_of_missing_notification(&path),
-                (Step::AwaitNotification, Err(Unusable::Lost)) if !is_history => {
+                (Step::AwaitNotification, Err(Unusable::Lost)) if may_be_deleted => {
                     warn_of_missing_notification(&path);
                 }
                 (_, Ok(None)) => drop(self.repairs.insert(path)),

@@ -51,7 +51,9 @@ impl Zookeeper {
         if let (Role::Active(active), Ok(OperationResponse::Node(_, stat))) =
             (&mut self.role, result)
         {
-            active.requests.next_notification = stat.next_sequence;
+            // A parent that a restore has created again counts its copies as new.
+            let next = &mut active.requests.next_notification;
+            *next = stat.next_sequence.max(*next);
         }
     }
 
