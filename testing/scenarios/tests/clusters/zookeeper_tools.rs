@@ -261,11 +261,11 @@ fn backup_that_is_copied_over_the_znodes_is_neither_applied_nor_undone() {
 
 #[test]
 fn corrupt_or_emptied_znode_without_a_notification_loses_nothing() {
-    for data in ["{", ""] {
+    for (data, wait_secs) in [("{", 10), ("", 10), ("", 0)] {
         let fixture = &mut start(RETENTION_OF_20_S);
         fixture.alter_config((TOPIC_RESOURCE, TOPIC), RETENTION, "-1");
         put(fixture, &config_path(TOPIC), data);
-        fixture.run_for_secs(10);
+        fixture.run_for_secs(wait_secs);
         elect_again(fixture);
         fixture.run_for_secs(60);
         assert_recovers_with(fixture, &[0]);
