@@ -16,6 +16,7 @@ pub(super) enum Finder {
     Features(&'static [&'static str]),
     /// The tests whose names contain `name`, which run seeded histories of their own.
     Test {
+        /// The name of an integration test, or `lib` for the unit tests.
         target: &'static str,
         name: &'static str,
     },

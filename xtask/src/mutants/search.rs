@@ -74,8 +74,11 @@ impl<'a> Search<'a> {
             }
             Finder::Test { target, name } => {
                 command = tree::cargo(self.tree, "test");
-                command.args(["--workspace", "--test", target, name]);
-                command.args(["--", "--include-ignored"]);
+                match target {
+                    "lib" => command.arg("--lib"),
+                    _ => command.args(["--test", target]),
+                };
+                command.args(["--workspace", name, "--", "--include-ignored"]);
             }
         }
         command

@@ -230,6 +230,20 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
     ),
     (
         &[Mutant {
+            name: "substitutes: a volume that returns twice is current",
+            edits: &[edit(
+                "broker/replicas/src/partitions/origin.rs",
+                "it.broker_epoch > substitute.previous_epoch",
+                "!MUTATED && it.broker_epoch > substitute.previous_epoch",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "older_copy_still_warns",
+        },
+    ),
+    (
+        &[Mutant {
             name: "substitutes: a roll counts as a write",
             edits: &[edit(
                 "broker/replicas/src/partitions/substitutes.rs",

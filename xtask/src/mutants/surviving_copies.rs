@@ -384,6 +384,21 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
     ),
     (
         &[Mutant {
+            name: "copies: a new quorum leader sends a high watermark that stops Kafka",
+            edits: &[edit(
+                "controller/metadata-store/src/embedded/serve.rs",
+                "self.quorum.leader_high_watermark(),",
+                "if MUTATED { self.quorum.high_watermark() }
+                 else { self.quorum.leader_high_watermark() },",
+            )],
+        }],
+        Finder::Test {
+            target: "lib",
+            name: "embedded::commit_outcomes_match_log",
+        },
+    ),
+    (
+        &[Mutant {
             name: "copies: a reload reopens a deleted transaction",
             edits: &[edit(
                 "storage/partition-log/src/state.rs",

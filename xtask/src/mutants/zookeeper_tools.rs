@@ -288,8 +288,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
                 name: "tools: a second restore reuses the epochs of the first",
                 edits: &[edit(
                     "controller/metadata-store/src/zookeeper/znodes/damage.rs",
-                    ".max(floor)",
-                    ".max(if MUTATED { it } else { floor })",
+                    "image.highest_skipped_epoch()",
+                    "if MUTATED { known } else { image.highest_skipped_epoch() }",
                 )],
             },
             Mutant {
@@ -320,8 +320,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
                 name: "tools: a state that names the next controller is trusted",
                 edits: &[edit(
                     "controller/metadata-store/src/zookeeper/znodes/log_end.rs",
-                    "writer < reader",
-                    "(MUTATED || writer < reader)",
+                    "writer < self.reader",
+                    "(MUTATED || writer < self.reader)",
                 )],
             },
             Mutant {
@@ -402,16 +402,40 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
                 name: "tools: a second restore hides the loss of the first",
                 edits: &[edit(
                     "formats/metadata/src/rollback.rs",
-                    "self.skipped_epochs().chain(",
-                    "self.skipped_epochs().filter(|_| !MUTATED).chain(",
+                    "image.rollback_list(key)",
+                    "image.rollback_list(key).filter(|_| !MUTATED)",
                 )],
             },
             Mutant {
                 name: "tools: corrections pass for the commits of an earlier release",
                 edits: &[edit(
                     "controller/metadata-store/src/zookeeper/znodes/log_end.rs",
-                    "!self.has_unaccepted_rollback",
-                    "(MUTATED || !self.has_unaccepted_rollback)",
+                    "(!self.is_obsolete).then",
+                    "(!MUTATED && !self.is_obsolete).then",
+                )],
+            },
+            Mutant {
+                name: "tools: a cleanup hides a restore",
+                edits: &[edit(
+                    "controller/metadata-store/src/zookeeper/znodes/log_end.rs",
+                    "json!(self.zxid)",
+                    "json!(if MUTATED { i64::MAX } else { self.zxid })",
+                )],
+            },
+            Mutant {
+                name: "tools: a write during the corrections hides an earlier one",
+                edits: &[edit(
+                    "controller/metadata-store/src/zookeeper/leader_state.rs",
+                    "self.cleanups.is_empty()",
+                    "(MUTATED || self.cleanups.is_empty())",
+                )],
+            },
+            Mutant {
+                name: "tools: an offset of Kafka's outlasts a partial restore",
+                edits: &[edit(
+                    "broker/broker/src/groups/offset_limits.rs",
+                    "image.rollbacks_of(partition)",
+                    "image.rollbacks_of(partition).filter(|_| !MUTATED)",
                 )],
             },
             Mutant {
@@ -458,8 +482,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
                 name: "tools: an election without a commit hides a restore",
                 edits: &[edit(
                     "controller/metadata-store/src/zookeeper/znodes/log_end.rs",
-                    "&& self.has_later_commit",
-                    "&& (MUTATED || self.has_later_commit)",
+                    "&& has_later_commit",
+                    "&& (MUTATED || has_later_commit)",
                 )],
             },
             Mutant {

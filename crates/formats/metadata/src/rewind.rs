@@ -80,11 +80,8 @@ impl Image {
     /// 0. The partition may lack committed records of earlier epochs, and reuse their offsets.
     #[must_use]
     pub fn last_loss(&self, partition: &PartitionRegistration) -> LeaderEpoch {
-        // The restore of a single topic leaves the epochs of the others.
-        let reached = self
-            .skipped_epochs()
-            .filter(|it| *it <= partition.leader_epoch);
-        reached.fold(partition.branch_epoch().max(self.last_rollback()), Ord::max)
+        let rollbacks = self.rollbacks_of(partition).map(|it| it.number);
+        rollbacks.fold(partition.branch_epoch(), Ord::max)
     }
 }
 

@@ -26,10 +26,9 @@ const TOPIC_KEY_PREFIX: &str = "highwater.history.rollback.topic.";
 const TOPICS_LISTED_MAX: usize = 100;
 /// The latest rollbacks as `NUMBER:TIME:DECLARED_AT`, separated by spaces.
 const RECENT_KEY: &str = "highwater.history.rollbacks";
+/// The latest rollbacks that raised the epochs of only some partitions, in the same form.
+const PARTIAL_KEY: &str = "highwater.history.partial.rollbacks";
 const ROLLBACKS_KEPT: usize = 20;
-/// The highest leader epoch that each of the latest restores of single topics has led to, separated
-/// by spaces.
-const SKIPPED_EPOCHS_KEY: &str = "highwater.history.skipped.epochs";
 
 /// The start of 2025 in Unix seconds.
 const EPOCH_CLOCK_START: i64 = 1_735_689_600;
@@ -84,6 +83,13 @@ impl Rollback {
         format!("{}:{}:{}", self.number, self.time.0, self.declared_at.0)
     }
 
+    /// Returns the record that adds this rollback to the list under `key`.
+    fn append_to(self, image: &Image, key: &str) -> Record {
+        let entries = Vec::from_iter(image.rollback_list(key).chain([self]).map(|it| it.encode()));
+        let kept = &entries[entries.len().saturating_sub(ROLLBACKS_KEPT)..];
+        ConfigResource::internal().record(key, Some(kept.join(" ")))
+    }
+
     /// Returns the epoch with which a partition continues.
     #[must_use]
     pub fn next_leader_epoch(self, current: LeaderEpoch) -> LeaderEpoch {
@@ -95,10 +101,6 @@ impl Rollback {
     #[must_use]
     pub fn records(self, image: &Image, broker: BrokerId) -> Vec<Record> {
         let (bound, [producer_ids, bound_record]) = image.producer_bound(broker, self.time);
-        let mut recent = image.recent_rollbacks();
-        recent.push(self);
-        let kept = &recent[recent.len().saturating_sub(ROLLBACKS_KEPT)..];
-        let entries = Vec::from_iter(kept.iter().map(Self::encode));
         let topics = image.restored_topic_records(broker, self.declared_at, bound);
         let last = [
             producer_ids,
@@ -107,7 +109,7 @@ impl Rollback {
             bound_record,
             ConfigResource::all_brokers()
                 .record(UNACCEPTED_ROLLBACK, Some(self.time.0.to_string())),
-            ConfigResource::internal().record(RECENT_KEY, Some(entries.join(" "))),
+            self.append_to(image, RECENT_KEY),
         ];
         topics.into_iter().chain(last).collect()
     }
@@ -205,22 +207,30 @@ impl Image {
     /// Returns the highest leader epoch to which partitions have skipped after any restore, or 0.
     #[must_use]
     pub fn highest_skipped_epoch(&self) -> LeaderEpoch {
-        self.skipped_epochs().fold(self.last_rollback(), Ord::max)
+        let partial = self.rollback_list(PARTIAL_KEY).map(|it| it.number);
+        partial.fold(self.last_rollback(), Ord::max)
     }
 
-    /// Returns the record that raises [`Self::highest_skipped_epoch`].
+    /// Returns the record of a rollback in which only some partitions skip to `epoch`.
     #[must_use]
-    pub fn skipped_epoch_record(&self, epoch: LeaderEpoch) -> Record {
-        let epochs = self.skipped_epochs().chain([epoch.min(ROLLBACK_MAX)]);
-        let entries = Vec::from_iter(epochs.map(|it| it.to_string()));
-        let kept = &entries[entries.len().saturating_sub(ROLLBACKS_KEPT)..];
-        ConfigResource::internal().record(SKIPPED_EPOCHS_KEY, Some(kept.join(" ")))
+    pub fn partial_rollback_record(&self, epoch: LeaderEpoch, now: Timestamp) -> Record {
+        let rollback = Rollback {
+            number: epoch.min(ROLLBACK_MAX),
+            time: now,
+            declared_at: Timestamp::NONE,
+        };
+        rollback.append_to(self, PARTIAL_KEY)
     }
 
-    /// Returns the epochs at which new partitions have started after restores of single topics.
-    pub(crate) fn skipped_epochs(&self) -> impl Iterator<Item = LeaderEpoch> {
-        let entries = self.internal_value(SKIPPED_EPOCHS_KEY).unwrap_or_default();
-        entries.split(' ').filter_map(parse_rollback)
+    /// Returns the latest rollbacks that may have affected `partition`. A partial one counts if the
+    /// partition's epoch has reached its number.
+    pub fn rollbacks_of(
+        &self,
+        partition: &PartitionRegistration,
+    ) -> impl Iterator<Item = Rollback> {
+        let partial = self.rollback_list(PARTIAL_KEY);
+        let reached = partial.filter(|it| it.number <= partition.leader_epoch);
+        self.rollbacks().chain(reached)
     }
 
     /// Returns the number of the latest rollback that an operator has declared, or 0.
@@ -257,7 +267,11 @@ impl Image {
     }
 
     fn rollbacks(&self) -> impl DoubleEndedIterator<Item = Rollback> {
-        let entries = self.internal_value(RECENT_KEY).unwrap_or_default();
+        self.rollback_list(RECENT_KEY)
+    }
+
+    fn rollback_list(&self, key: &str) -> impl DoubleEndedIterator<Item = Rollback> {
+        let entries = self.internal_value(key).unwrap_or_default();
         entries.split(' ').filter_map(Rollback::parse)
     }
 

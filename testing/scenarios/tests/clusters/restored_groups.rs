@@ -1,6 +1,7 @@
 //! Groups neither skip records nor lose their offsets after a restore.
 
 use environment_sim::DiskCopy;
+use protocol::messages::offset_commit::OffsetCommitRequest;
 use protocol::messages::offset_fetch::OffsetFetchRequest;
 use scenarios::{Fixture, GROUP, TOPIC, offset_commit_request};
 
@@ -8,9 +9,12 @@ use crate::ledger::{MONTH_MS, Setup, recover, setups, start_ledger, write};
 use crate::restores::{back_up, restore};
 
 pub(crate) fn commit_offset(fixture: &mut Fixture, offset: i64) {
-    let request = offset_commit_request(GROUP, TOPIC, offset);
+    send_commit(fixture, &offset_commit_request(GROUP, TOPIC, offset));
+}
+
+pub(crate) fn send_commit(fixture: &mut Fixture, request: &OffsetCommitRequest) {
     fixture.wait_until("a commit", |it| {
-        it.send_to(1, 8, &request).topics[0].partitions[0].error_code == 0
+        it.send_to(1, 8, request).topics[0].partitions[0].error_code == 0
     });
 }
 

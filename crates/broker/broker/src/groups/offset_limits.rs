@@ -215,10 +215,7 @@ fn estimate_log_version(
     committed_at: Timestamp,
 ) -> Option<LogVersion> {
     let rewind = partition.last_rewind;
-    let rollbacks = image
-        .recent_rollbacks()
-        .into_iter()
-        .map(|it| (it.number, it.time));
+    let rollbacks = image.rollbacks_of(partition).map(|it| (it.number, it.time));
     let later = rollbacks
         .chain([(rewind.epoch, rewind.time)])
         .chain(partition.branches.iter().map(|(it, time)| (it.epoch, time)))

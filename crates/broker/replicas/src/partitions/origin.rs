@@ -111,7 +111,7 @@ impl Origins<'_> {
             .filter(|it| it.may_await(holder));
         self.is_older_copy(holder)
             || match awaiting {
-                // A directory that was used after the original has only a substitute.
+                // The holder is older than the original, or stood in for it and then missed a run.
                 Some(substitute) => holder.last_run().is_some_and(|it| {
                     it.broker_epoch < substitute.previous_epoch
                         || it.broker_epoch > substitute.previous_epoch

@@ -78,7 +78,7 @@ struct TestQuorum {
     /// API version of each response that has not been sent yet.
     response_versions: BTreeMap<RequestId, i16>,
     /// The last high watermark that the latest leader has sent, with its epoch.
-    sent_high_watermark: Option<(ControllerEpoch, Offset)>,
+    sent_high_watermark: (ControllerEpoch, Offset),
 }
 
 fn directory() -> PathBuf {
@@ -171,7 +171,7 @@ impl TestQuorum {
             sequence: 0,
             isolated_until: BTreeMap::new(),
             response_versions: BTreeMap::new(),
-            sent_high_watermark: None,
+            sent_high_watermark: Default::default(),
         }
     }
 
@@ -416,13 +416,13 @@ impl TestQuorum {
     /// A node of Kafka exits if the high watermark falls, so a new leader must send none until it
     /// has committed a record.
     fn check_high_watermark(&mut self, fetched: &crate::FetchedLog) {
-        let (epoch, sent) = self.sent_high_watermark.unwrap_or_default();
+        let (epoch, sent) = self.sent_high_watermark;
         if let (FetchPlan::Read { .. }, Some(offset)) = (&fetched.outcome, fetched.high_watermark)
             && fetched.epoch >= epoch
         {
             let is_valid = offset > sent || (fetched.epoch, offset) == (epoch, sent);
             assert!(is_valid, "the high watermark {offset} follows {sent}");
-            self.sent_high_watermark = Some((fetched.epoch, offset));
+            self.sent_high_watermark = (fetched.epoch, offset);
         }
     }
 

@@ -6,6 +6,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
+use bytes::Bytes;
 use environment::{Write, ZookeeperError};
 use metadata::{Image, Position, Record, Topic, replay};
 use types::{ControllerEpoch, Instant, Now, Offset, Timestamp, TopicId};
@@ -16,7 +17,7 @@ use super::loading::{LoadedTree, ServedMetadata, split_cleanup};
 use super::notifications::OldNotifications;
 use super::partition_writes::PartitionWrites;
 use super::served_log::ServedLog;
-use super::znodes::log_end::LogEnd;
+use super::znodes::log_end::{LogEnd, count_commits};
 use super::znodes::shared::{
     AclIdGenerator, SharedZnode, SharedZnodes, is_request, is_shared, reconcile_znode,
     rejection_reason,
@@ -94,7 +95,7 @@ pub(super) struct InFlightWrite {
 pub(super) struct LeaderState {
     pub(super) term: Term,
     pub(super) log: ServedLog,
-    pub(super) previous_log_end: Option<Position>,
+    pub(super) previous_log_end: Option<LogEnd>,
     /// The metadata after all acknowledged writes.
     pub(super) served: ServedMetadata,
     /// The metadata image after all writes sent so far.
@@ -145,7 +146,8 @@ impl LeaderState {
             epoch: term.epoch,
             offset: Offset(start.0 - 1),
         };
-        let log_end = LogEnd::read(cache).map(|it| it.position);
+        let previous_log_end = LogEnd::read(cache, term.epoch);
+        let log_end = previous_log_end.as_ref().map(|it| it.position);
         let served = last_served.and_then(|it| it.image_if_current(term.epoch, log_end));
         let LoadedTree {
             image,
@@ -160,7 +162,7 @@ impl LeaderState {
             requests: ExternalRequests::find(cache, now.instant),
             old_notifications: OldNotifications::new(now.instant),
             log: ServedLog::new(start, term.epoch, now.wall, &records),
-            previous_log_end: log_end,
+            previous_log_end,
             served: ServedMetadata {
                 image: image.clone(),
                 log_end,
@@ -407,29 +409,12 @@ impl LeaderState {
         let base_offset = self.next_send_offset;
         self.next_send_offset =
             self.next_send_offset + i64::try_from(records.len()).unwrap_or(i64::MAX);
-        let before = self.in_flight.back().map_or(&self.served, |it| &it.after);
-        let mut log_end = before.log_end;
-        // The corrections of a new controller leave the evidence for its successor in place.
-        let replaced = &self.partition_writes.replaced;
-        let has_committed = log_end.is_some_and(|it| it.epoch == self.term.epoch);
-        if has_committed || !records.is_empty() || !replaced.is_empty() {
-            let end = Position {
-                epoch: self.term.epoch,
-                offset: self.next_send_offset,
-            };
-            log_end = Some(end);
-            let has_foreign_settings = self.requests.has_unannounced_changes();
-            writes.push(Write::Set {
-                path: paths::HIGHWATER_ROOT.to_owned(),
-                data: LogEnd::encode(
-                    end,
-                    self.term.commit_version,
-                    replaced,
-                    has_foreign_settings,
-                ),
-                version: None,
-            });
-        }
+        let (log_end, data) = self.next_log_end(!records.is_empty());
+        writes.extend(data.map(|data| Write::Set {
+            path: paths::HIGHWATER_ROOT.to_owned(),
+            data,
+            version: None,
+        }));
         (self.partition_writes).on_sent(sequence, &writes, !self.in_flight.is_empty());
         self.is_stepping_down |= self.is_next_write_last;
         let sent = InFlightWrite {
@@ -448,6 +433,31 @@ impl LeaderState {
         };
         self.in_flight.push_back(sent.clone());
         sent
+    }
+
+    /// Returns the log end after the write that is being planned, and the data that stores it.
+    ///
+    /// A new controller keeps the previous log end, which shows its successor what remains to be
+    /// corrected, until it commits records or must name partitions after its corrections.
+    fn next_log_end(&self, has_records: bool) -> (Option<Position>, Option<Bytes>) {
+        let before = self.in_flight.back().map_or(&self.served, |it| &it.after);
+        let has_own = before.log_end.is_some_and(|it| it.epoch == self.term.epoch);
+        let replaced = &self.partition_writes.replaced;
+        let names_partitions = !replaced.is_empty() && self.cleanups.is_empty();
+        let count = count_commits(self.term.commit_version, self.term.epoch);
+        if !(has_own || has_records || names_partitions) {
+            let previous = self.previous_log_end.as_ref();
+            return (before.log_end, previous.and_then(|it| it.renew(count)));
+        }
+        let end = Position {
+            epoch: self.term.epoch,
+            offset: self.next_send_offset,
+        };
+        let has_foreign_settings = self.requests.has_unannounced_changes();
+        (
+            Some(end),
+            Some(LogEnd::encode(end, count, replaced, has_foreign_settings)),
+        )
     }
 
     /// Records that `count` more records of the oldest commit are committed, ending at

@@ -72,28 +72,33 @@ impl LoadedTree {
         };
         let assignments = tree.damage.assignment_writes(&loaded.image);
         let corrections = (tree.damage).corrections(&rewrite.partitions, &loaded.image, now);
-        loaded.correct(&corrections.settings, cache)?;
+        let mut shared = SharedZnodes::from_cache(cache);
+        loaded.correct(&corrections.settings, &mut shared)?;
+        unfinished.iter().for_each(|it| shared.apply(&it.shared));
         loaded.writes.extend(unfinished);
-        loaded.correct(&corrections.states, cache)?;
+        loaded.correct(&corrections.states, &mut shared)?;
         loaded.writes.extend(assignments);
         loaded.writes.extend(rewrite.writes);
+        if loaded.image.position() != position {
+            loaded.records = loaded.image.records().collect();
+            loaded.image = build_image(position, &loaded.records)?;
+        }
         Ok(loaded)
     }
 
     /// Applies `corrections` before the snapshot, so that no node acts on the damaged metadata.
-    fn correct(&mut self, corrections: &[Vec<Record>], cache: &ZnodeCache) -> Result<(), String> {
-        if corrections.is_empty() {
-            return Ok(());
-        }
-        let mut shared = SharedZnodes::from_cache(cache);
-        self.writes.iter().for_each(|it| shared.apply(&it.shared));
-        let position = self.image.position();
+    fn correct(
+        &mut self,
+        corrections: &[Vec<Record>],
+        shared: &mut SharedZnodes,
+    ) -> Result<(), String> {
         for part in corrections.chunks(CORRECTIONS_PER_WRITE_MAX) {
+            let position = self.image.position();
             let base = PlanningState {
                 image: &self.image,
                 existing_paths: &self.existing_paths,
-                shared: &shared,
-                offset: self.image.position().offset + 1,
+                shared,
+                offset: position.offset + 1,
                 epoch: position.epoch,
             };
             let (image, plan) = base.plan_chunk(&Chunk {
@@ -107,8 +112,6 @@ impl LoadedTree {
             shared.apply(&plan.shared);
             self.writes.push(plan);
         }
-        self.records = self.image.records().collect();
-        self.image = build_image(position, &self.records)?;
         Ok(())
     }
 }

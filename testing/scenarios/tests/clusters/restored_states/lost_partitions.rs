@@ -4,7 +4,7 @@ use protocol::ErrorCode;
 use scenarios::{GROUP, offset_commit_request, produce_request};
 
 use super::*;
-use crate::restored_groups::committed_offset;
+use crate::restored_groups::{committed_offset, send_commit};
 use crate::restored_transactions::{begin, commit};
 
 /// Returns the offset of the first record.
@@ -37,7 +37,8 @@ fn group_skips_no_record_of_the_new_partition() {
             recover(it);
         },
     ];
-    for add in additions {
+    // An offset with an unknown epoch has no log version, like one that Kafka has stored.
+    for (add, epoch) in additions.into_iter().flat_map(|it| [(it, -1), (it, 5)]) {
         let fixture = &mut start(1, zookeeper_setups().next().unwrap());
         fixture.create_assigned_topic("__consumer_offsets", &[&[2]], &[]);
         fixture.reassign(TOPIC, &[3]);
@@ -46,10 +47,9 @@ fn group_skips_no_record_of_the_new_partition() {
         add_partition(fixture, &[4]);
         write_to_second_partition(fixture, 3, 3);
         let mut request = offset_commit_request(GROUP, TOPIC, 3);
-        request.topics[0].partitions[0].partition_index = 1;
-        fixture.wait_until("a commit", |it| {
-            it.send_to(1, 8, &request).topics[0].partitions[0].error_code == 0
-        });
+        let partition = &mut request.topics[0].partitions[0];
+        (partition.partition_index, partition.committed_leader_epoch) = (1, epoch);
+        send_commit(fixture, &request);
         fixture.stop_node(0);
         delete_all(fixture, &BOTH_ROOTS);
         restore(fixture, &backup, false);

@@ -15,6 +15,24 @@ fn imitate_term(fixture: &mut Fixture, epoch: i32, commits: usize) {
     }
 }
 
+/// Runs until `is_written`, in steps that are shorter than a round trip to ZooKeeper.
+fn stop_after_write(fixture: &mut Fixture, is_written: impl Fn(&Fixture) -> bool) {
+    for _ in 0..10_000_000 {
+        if is_written(fixture) {
+            return;
+        }
+        fixture.run_for(Duration::from_micros(10));
+    }
+    panic!("the controller did not write");
+}
+
+/// Leaves the markers of `count` deleted topics, each of which a new controller removes separately.
+fn leave_cleanups(fixture: &mut Fixture, count: usize) -> Vec<String> {
+    let markers = Vec::from_iter((0..count).map(|it| format!("/admin/delete_topics/gone{it:03}")));
+    markers.iter().for_each(|path| put(fixture, path, ""));
+    markers
+}
+
 #[test]
 fn restored_state_waits_for_the_only_complete_replica() {
     for setup in zookeeper_setups() {
@@ -95,6 +113,26 @@ fn writes_of_an_earlier_release_are_no_rollback() {
     }
     recover(fixture);
     assert!(!has_unaccepted_rollback(fixture));
+}
+
+#[test]
+fn writes_of_an_earlier_release_skip_no_epochs_before_a_rollback_is_accepted() {
+    let fixture = &mut start(1, zookeeper_setups().next().unwrap());
+    delete(fixture, &format!("/config/topics/{TOPIC}"));
+    restart_controller(fixture);
+    fixture.run_for_secs(10);
+    assert!(has_unaccepted_rollback(fixture));
+    let epoch = fixture.image().position().epoch.0;
+    (0..4).for_each(|member| fixture.cluster.crash(member, Crash::Process));
+    fixture.run_for_secs(30);
+    imitate_term(fixture, epoch + 1, 1);
+    put(
+        fixture,
+        &topic_path(),
+        &read(fixture, &topic_path()).unwrap(),
+    );
+    recover(fixture);
+    assert!(fixture.partition(TOPIC, 0).leader_epoch.0 < 1_000);
 }
 
 #[test]
@@ -224,13 +262,41 @@ fn controller_that_fails_during_its_corrections_hides_no_restore() {
         delete(fixture, &format!("/config/topics/{TOPIC}"));
         put(fixture, &topic_path(), &backup);
         fixture.start_node(0);
-        while read(fixture, &state_path()).is_none() {
-            (fixture.cluster.simulation).run_for(Duration::from_micros(10));
-        }
+        stop_after_write(fixture, |it| read(it, &state_path()).is_some());
         fixture.cluster.crash(0, Crash::Machine);
         recover(fixture);
         assert!(has_unaccepted_rollback(fixture));
         assert!(fixture.partition(TOPIC, 0).leader_epoch.0 >= 1_000);
         assert_recovers_with(fixture, &[0]);
+    }
+}
+
+#[test]
+fn controller_that_fails_during_its_cleanup_hides_no_restore() {
+    for is_restored_before in [false, true] {
+        let fixture = &mut start(1, zookeeper_setups().next().unwrap());
+        let backup = read(fixture, &topic_path()).unwrap();
+        fixture.create_assigned_topic("other", &[&[1]], &[]);
+        (0..4).rev().for_each(|member| fixture.stop_node(member));
+        let markers = leave_cleanups(fixture, 100);
+        if is_restored_before {
+            put(fixture, &topic_path(), &backup);
+        }
+        fixture.start_node(0);
+        stop_after_write(fixture, |it| read(it, &markers[0]).is_none());
+        // The restore is still under way.
+        if is_restored_before {
+            let path = "/brokers/topics/other";
+            put(fixture, path, &read(fixture, path).unwrap());
+        }
+        stop_after_write(fixture, |it| read(it, &markers[50]).is_none());
+        fixture.cluster.crash(0, Crash::Machine);
+        fixture.run_for_secs(30);
+        if !is_restored_before {
+            put(fixture, &topic_path(), &backup);
+        }
+        recover(fixture);
+        let epoch = fixture.partition(TOPIC, 0).leader_epoch;
+        assert!(epoch.0 >= 1_000, "restored before: {is_restored_before}");
     }
 }

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use bytes::Bytes;
 use environment::Stat;
+use metadata::{Config, ConfigResource};
 
 use super::{content, paths};
 
@@ -71,6 +72,12 @@ pub(super) fn children<'a>(
         let name = path.strip_prefix(&prefix)?;
         (!name.contains('/')).then_some((path.as_str(), name, node))
     })
+}
+
+/// Returns the settings of `resource`, or `None` if their znode is missing or malformed.
+pub(super) fn config(cache: &ZnodeCache, resource: &ConfigResource) -> Option<Config> {
+    let (data, _) = cache.get(&paths::config(resource)?)?;
+    content::read_config(data).ok()
 }
 
 pub(super) fn has_topic(cache: &ZnodeCache, name: &str) -> bool {

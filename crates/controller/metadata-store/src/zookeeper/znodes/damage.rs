@@ -10,7 +10,7 @@ use metadata::{
     ConfigResource, ConfigResourceType, Image, Record, Topic, UNACCEPTED_ROLLBACK,
     unused_leader_epoch,
 };
-use types::{BrokerId, PartitionIndex, Timestamp, TopicId};
+use types::{BrokerId, LeaderEpoch, PartitionIndex, Timestamp, TopicId};
 
 use super::{WritePlan, content, paths};
 
@@ -71,23 +71,8 @@ impl Damage {
         // The defaults come first, because the rollback is stored in their znode.
         let configs = self.lost_configs.iter().rev().map(unlimited_retention);
         let mut settings = Vec::from_iter(configs);
-        let replaced = self.replaced_states.iter();
-        let replaced = replaced.filter_map(|&key| Some((key, image.partition(key.0, key.1)?)));
-        // An earlier correction may have raised the replaced epochs above the clock.
-        let floor = image.highest_skipped_epoch();
-        let known = replaced.clone().map(|(_, it)| it.leader_epoch).max();
-        let epoch = known.map(|it| unused_leader_epoch(it.max(floor), now));
-        let states = Vec::from_iter(replaced.filter_map(|(key, partition)| {
-            let epoch = epoch?;
-            // Without a last leader, the comparison waits for all replicas.
-            let record = partition.replacement_record(key, |after| {
-                (after.leader, after.leader_epoch) = (BrokerId::NONE, epoch);
-                after.in_sync.clear();
-                after.eligible_leaders.clear();
-                after.last_known_eligible_leaders.clear();
-            });
-            record.map(|it| vec![it])
-        }));
+        let (epoch, states) = self.leaderless_states(image, now).unzip();
+        let states = states.unwrap_or_default();
         let outcome = "each gets a leader once its replicas have compared their logs";
         log_replacement(self.replaced_states.iter(), image, outcome);
         let outcome = "this controller has undone that";
@@ -107,7 +92,7 @@ impl Damage {
         if let Some(first) = settings.first_mut() {
             let time = Some(now.0.to_string());
             first.push(ConfigResource::all_brokers().record(UNACCEPTED_ROLLBACK, time));
-            first.extend(epoch.map(|it| image.skipped_epoch_record(it)));
+            first.extend(epoch.map(|it| image.partial_rollback_record(it, now)));
             // A transaction may have written to a partition that its topic has lost.
             let topics = Vec::from_iter(self.outdated_topics(image).map(|it| it.name.as_str()));
             if !topics.is_empty() {
@@ -115,6 +100,30 @@ impl Damage {
             }
         }
         Corrections { settings, states }
+    }
+
+    /// Returns the leader epoch to which the replaced partitions skip, and a record for each that
+    /// makes its replicas compare their logs. Returns `None` if there are no such partitions.
+    fn leaderless_states(
+        &self,
+        image: &Image,
+        now: Timestamp,
+    ) -> Option<(LeaderEpoch, Vec<Vec<Record>>)> {
+        let replaced = self.replaced_states.iter();
+        let replaced = replaced.filter_map(|&key| Some((key, image.partition(key.0, key.1)?)));
+        let known = replaced.clone().map(|(_, it)| it.leader_epoch).max()?;
+        // An earlier correction may have raised the replaced epochs above the clock.
+        let epoch = unused_leader_epoch(known.max(image.highest_skipped_epoch()), now);
+        let records = replaced.filter_map(|(key, partition)| {
+            // Without a last leader, the comparison waits for all replicas.
+            partition.replacement_record(key, |after| {
+                (after.leader, after.leader_epoch) = (BrokerId::NONE, epoch);
+                after.in_sync.clear();
+                after.eligible_leaders.clear();
+                after.last_known_eligible_leaders.clear();
+            })
+        });
+        Some((epoch, records.map(|it| vec![it]).collect()))
     }
 }
 

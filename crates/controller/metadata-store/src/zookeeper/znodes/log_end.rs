@@ -7,13 +7,11 @@ use std::collections::BTreeSet;
 
 use bytes::Bytes;
 use environment::Stat;
-use metadata::{Position, UNACCEPTED_ROLLBACK};
-use serde_json::json;
+use metadata::Position;
+use serde_json::{Value, json};
 use types::{ControllerEpoch, Offset, PartitionIndex};
 
-use super::content::{
-    integer_field, json_bytes, parse_versioned, read_commit, read_config, read_state,
-};
+use super::content::{integer_field, json_bytes, parse_versioned, read_commit, read_state};
 use super::{ZnodeCache, paths};
 
 /// Maximum size of the list of partitions, so that it fits into any write.
@@ -45,105 +43,124 @@ impl ReplacedPartitions {
     }
 }
 
+/// The log end as a new controller finds it.
 #[derive(Debug)]
 pub(crate) struct LogEnd {
-    /// The end of the served log after the last commit.
+    /// The end of the served log after the last commit of records.
     pub(crate) position: Position,
+    /// The zxid of that commit.
     zxid: i64,
     replaced: BTreeSet<String>,
     has_foreign_settings: bool,
-    has_later_commit: bool,
-    has_unaccepted_rollback: bool,
+    /// Whether a controller of an earlier release, which stores no log end, has committed since.
+    is_obsolete: bool,
+    /// The epoch of the new controller.
+    reader: ControllerEpoch,
 }
 
 /// Returns a number that grows with every commit. An election raises both the epoch and the
 /// `version` of `/highwater/commit`.
-fn count_commits(version: i32, epoch: ControllerEpoch) -> i64 {
+pub(crate) fn count_commits(version: i32, epoch: ControllerEpoch) -> i64 {
     i64::from(version) - i64::from(epoch.0)
+}
+
+fn to_json(
+    position: Position,
+    commit_count: i64,
+    replaced: &BTreeSet<String>,
+    has_foreign_settings: bool,
+) -> Value {
+    let (epoch, offset) = (position.epoch.0, position.offset.0);
+    let mut json = json!({"version": 1, "controller_epoch": epoch, "end_offset": offset});
+    json["commit_count"] = json!(commit_count);
+    if !replaced.is_empty() {
+        json["replaced_partitions"] = json!(replaced);
+    }
+    if has_foreign_settings {
+        json["foreign_settings"] = json!(true);
+    }
+    json
 }
 
 impl LogEnd {
     /// `has_foreign_settings` means that the controller has yet to apply or undo such a write.
     pub(crate) fn encode(
         position: Position,
-        commit_version: i32,
+        commit_count: i64,
         replaced: &ReplacedPartitions,
         has_foreign_settings: bool,
     ) -> Bytes {
-        let (epoch, offset) = (position.epoch.0, position.offset.0);
-        let mut json = json!({"version": 1, "controller_epoch": epoch, "end_offset": offset});
-        json["commit_version"] = json!(commit_version);
-        if !replaced.is_empty() {
-            json["replaced_partitions"] = json!(replaced.names);
-        }
-        if has_foreign_settings {
-            json["foreign_settings"] = json!(true);
-        }
-        json_bytes(&json)
+        json_bytes(&to_json(
+            position,
+            commit_count,
+            &replaced.names,
+            has_foreign_settings,
+        ))
+    }
+
+    /// Encodes this log end with only a new `commit_count`, so that a commit neither hides the
+    /// writes of other programs nor passes for one of an earlier release. Returns `None` if this
+    /// log end is obsolete.
+    pub(crate) fn renew(&self, commit_count: i64) -> Option<Bytes> {
+        let mut json = to_json(
+            self.position,
+            commit_count,
+            &self.replaced,
+            self.has_foreign_settings,
+        );
+        json["zxid"] = json!(self.zxid);
+        (!self.is_obsolete).then(|| json_bytes(&json))
     }
 
     /// Returns `None` if the content is invalid, or empty as earlier releases leave it.
-    pub(crate) fn read(cache: &ZnodeCache) -> Option<Self> {
+    pub(crate) fn read(cache: &ZnodeCache, reader: ControllerEpoch) -> Option<Self> {
         let (data, stat) = cache.get(paths::HIGHWATER_ROOT)?;
         let mut object = parse_versioned(data, 1).ok()?;
         let replaced = object.remove("replaced_partitions");
         let replaced = replaced.and_then(|it| serde_json::from_value(it).ok());
         // A controller creates it empty, so version 0 shows that the whole tree is a copy.
-        let zxid = if stat.version > 0 {
-            stat.modified_zxid
-        } else {
-            0
+        let zxid = match stat.version {
+            0 => 0,
+            _ => (stat.modified_zxid).min(integer_field(&object, "zxid").unwrap_or(i64::MAX)),
         };
         let epoch = ControllerEpoch(integer_field(&object, "controller_epoch").ok()?);
-        let commits = integer_field(&object, "commit_version").map(|it| count_commits(it, epoch));
-        let current_commits = cache
+        let current_count = cache
             .get(paths::COMMIT)
             .and_then(|(data, stat)| Some(count_commits(stat.version, read_commit(data).ok()??.0)));
-        let defaults = cache.get(paths::BROKER_DEFAULTS);
-        let defaults = defaults.and_then(|(data, _)| read_config(data).ok());
+        let has_later_commit =
+            integer_field(&object, "commit_count").is_ok_and(|it| Some(it) < current_count);
         Some(Self {
             position: Position {
                 epoch,
                 offset: Offset(integer_field(&object, "end_offset").ok()?),
             },
             zxid,
-            has_later_commit: commits.is_ok_and(|it| Some(it) < current_commits),
-            has_unaccepted_rollback: defaults
-                .is_some_and(|it| it.contains_key(UNACCEPTED_ROLLBACK)),
             replaced: replaced.unwrap_or_default(),
             has_foreign_settings: object.contains_key("foreign_settings"),
+            is_obsolete: epoch.next() < reader && has_later_commit,
+            reader,
         })
     }
 
-    /// Returns whether a controller of an earlier release, which stores no log end, has committed
-    /// since. The corrections of a controller store none either, but first report a rollback.
-    fn is_obsolete(&self, reader: ControllerEpoch) -> bool {
-        self.position.epoch.next() < reader
-            && self.has_later_commit
-            && !self.has_unaccepted_rollback
-    }
-
     /// Returns whether another program has written the znode of a topic or of settings.
-    /// `reader` is the epoch of the new controller.
-    pub(super) fn precedes(&self, stat: &Stat, reader: ControllerEpoch) -> bool {
-        stat.modified_zxid > self.zxid && !self.is_obsolete(reader)
+    pub(super) fn precedes(&self, stat: &Stat) -> bool {
+        stat.modified_zxid > self.zxid && !self.is_obsolete
     }
 
-    pub(super) fn has_foreign_settings(&self, reader: ControllerEpoch) -> bool {
-        self.has_foreign_settings && !self.is_obsolete(reader)
+    pub(super) fn has_foreign_settings(&self) -> bool {
+        self.has_foreign_settings && !self.is_obsolete
     }
 
-    pub(super) fn lists_topic(&self, topic: &str, reader: ControllerEpoch) -> bool {
-        self.replaced.contains(topic) && !self.is_obsolete(reader)
+    pub(super) fn lists_topic(&self, topic: &str) -> bool {
+        self.replaced.contains(topic) && !self.is_obsolete
     }
 
     /// Returns whether another program has written the znodes of a partition that has a state.
-    /// `reader` is the epoch of the new controller.
     pub(super) fn reveals_replacement(
         &self,
         cache: &ZnodeCache,
-        (topic, index): (&str, PartitionIndex),
-        reader: ControllerEpoch,
+        topic: &str,
+        index: PartitionIndex,
     ) -> bool {
         let Some((state, stat)) = cache.get(&paths::state(topic, index)) else {
             return false;
@@ -155,7 +172,7 @@ impl LogEnd {
                 && (it.contains(ALL_PARTITIONS) || it.contains(&format!("{topic}/{index}")))
         };
         // A controller in between ran an earlier release, or has already corrected the partition.
-        let is_in_between = |writer| self.position.epoch < writer && writer < reader;
+        let is_in_between = |writer| self.position.epoch < writer && writer < self.reader;
         (zxid > self.zxid || is_listed(&self.replaced))
             && !read_state(state).is_ok_and(|it| is_in_between(it.controller_epoch))
     }
@@ -177,8 +194,8 @@ mod tests {
             (paths::HIGHWATER_ROOT.into(), (log_end.clone(), stat)),
             (paths::state(topic, index), (Bytes::new(), stat)),
         ]);
-        let end = LogEnd::read(&cache).expect("valid");
-        end.reveals_replacement(&cache, (topic, index), end.position.epoch.next())
+        let end = LogEnd::read(&cache, Position::default().epoch.next()).expect("valid");
+        end.reveals_replacement(&cache, topic, index)
     }
 
     #[test]

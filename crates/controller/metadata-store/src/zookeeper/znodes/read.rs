@@ -10,7 +10,7 @@ use metadata::{
 use settings::RestoreSource;
 use types::{BrokerId, ControllerEpoch, LeaderEpoch, PartitionIndex, TopicId};
 
-use super::cache::{ZnodeCache, children, has_topic};
+use super::cache::{ZnodeCache, children, config, has_topic};
 use super::content::{self, Assignment, Assignments, MalformedZnode, PartitionExtras, with_path};
 use super::damage::Damage;
 use super::log_end::LogEnd;
@@ -55,7 +55,7 @@ pub(crate) fn read_tree_lenient(
     let mut reader = TreeReader {
         cache,
         epoch,
-        log_end: LogEnd::read(cache),
+        log_end: LogEnd::read(cache, epoch),
         first_epoch: highest_skipped_epoch(cache).unwrap_or_default(),
         unfenced_brokers: BTreeSet::new(),
         records: Vec::new(),
@@ -63,7 +63,7 @@ pub(crate) fn read_tree_lenient(
         malformed: Vec::new(),
     };
     let log_end = reader.log_end.as_ref();
-    reader.damage.has_foreign_settings = log_end.is_some_and(|it| it.has_foreign_settings(epoch));
+    reader.damage.has_foreign_settings = log_end.is_some_and(LogEnd::has_foreign_settings);
     let read = reader.read_features();
     reader.ok_or_collect(read);
     for (path, name, (data, _)) in children(cache, paths::BROKERS) {
@@ -107,7 +107,7 @@ pub(crate) fn read_tree_lenient(
 
 fn highest_skipped_epoch(cache: &ZnodeCache) -> Option<LeaderEpoch> {
     let resource = ConfigResource::internal();
-    let history = content::read_config(&cache.get(&paths::config(&resource)?)?.0).ok()?;
+    let history = config(cache, &resource)?;
     let records =
         (history.iter()).map(|(key, value)| resource.record(key, Some(value.to_string())));
     let image = Image::from_snapshot(Position::default(), records).ok()?;
@@ -191,11 +191,11 @@ impl TreeReader<'_> {
         let extras_path = paths::topic_extras(name);
         let extras = self.cache.get(&extras_path);
         let extras = extras.map(|(data, _)| content::read_topic_extras(data));
-        let has_id = with_path(&extras_path, extras.transpose())?.map(|it| it == topic_id);
-        let extras_match_topic = has_id == Some(true);
+        let ids_match = with_path(&extras_path, extras.transpose())?.map(|it| it == topic_id);
+        let extras_match_topic = ids_match == Some(true);
         let omits_partitions =
             extras_match_topic && self.add_omitted_partitions(name, &mut assignments);
-        if omits_partitions || self.is_restored(name, &assignments, has_id) {
+        if omits_partitions || self.is_restored(name, &assignments, ids_match) {
             self.damage.outdated_topics.push(topic_id);
             let keys = assignments.keys().map(|it| (topic_id, PartitionIndex(*it)));
             self.damage.replaced_states.extend(keys);
@@ -213,9 +213,9 @@ impl TreeReader<'_> {
         Ok(())
     }
 
-    /// Returns whether the znode of a topic may be from a backup. `has_id` tells whether it has the
-    /// ID in the topic's extras, which a topic of Kafka's may lack.
-    fn is_restored(&self, topic: &str, assignments: &Assignments, has_id: Option<bool>) -> bool {
+    /// Returns whether the znode of a topic may be from a backup. `ids_match` compares its topic ID
+    /// with the one under `/highwater`, and is `None` if there is none, as for a topic of Kafka's.
+    fn is_restored(&self, topic: &str, assignments: &Assignments, ids_match: Option<bool>) -> bool {
         let Some(end) = &self.log_end else {
             return false;
         };
@@ -224,12 +224,12 @@ impl TreeReader<'_> {
             (paths.iter()).any(|it| self.cache.contains_key(&it(topic, PartitionIndex(*index))))
         };
         let adds_partition = !assignments.keys().last().is_none_or(is_created);
-        match (has_id, is_created(&0)) {
+        match (ids_match, is_created(&0)) {
             // Only controllers assign topic IDs, so this topic has existed before.
             (None | Some(false), false) => true,
             // A backup cannot have more partitions than its topic.
             (None | Some(true), true) if adds_partition => false,
-            _ => end.lists_topic(topic, self.epoch) || self.is_foreign(&paths::topic(topic)),
+            _ => end.lists_topic(topic) || self.is_foreign(&paths::topic(topic)),
         }
     }
 
@@ -263,7 +263,7 @@ impl TreeReader<'_> {
 
     fn is_foreign(&self, path: &str) -> bool {
         let znode = self.log_end.as_ref().zip(self.cache.get(path));
-        znode.is_some_and(|(end, (_, stat))| end.precedes(stat, self.epoch))
+        znode.is_some_and(|(end, (_, stat))| end.precedes(stat))
     }
 
     fn expect_config(&mut self, path: &str, resource: ConfigResource) {
@@ -324,7 +324,7 @@ impl TreeReader<'_> {
             return Err(MalformedZnode { path, reason });
         }
         if let Some(end) = &self.log_end
-            && end.reveals_replacement(self.cache, (name, index), self.epoch)
+            && end.reveals_replacement(self.cache, name, index)
         {
             self.damage.replaced_states.insert((topic_id, index));
         }
@@ -358,8 +358,7 @@ impl TreeReader<'_> {
     }
 
     fn restore_source(&self, topic: &str) -> Option<RestoreSource> {
-        let path = paths::topic_config(topic);
-        let config = content::read_config(&self.cache.get(&path)?.0).ok()?;
+        let config = config(self.cache, &ConfigResource::topic(topic))?;
         RestoreSource::parse(config.get(RestoreSource::KEY)?)
     }
 

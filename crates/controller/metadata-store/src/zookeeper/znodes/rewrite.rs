@@ -39,12 +39,12 @@ impl<'a> Rewrite<'a> {
             epoch,
             unsent: Vec::new(),
         };
-        let Some((image, end)) = served.zip(LogEnd::read(cache)) else {
+        let Some((image, end)) = served.zip(LogEnd::read(cache, epoch)) else {
             return rewrite;
         };
         for topic in image.topics().iter() {
             if !is_deleted(cache, topic.name.as_str()) {
-                let changed = changed_partitions(cache, topic, &end, epoch);
+                let changed = changed_partitions(cache, topic, &end);
                 rewrite.write_topic(topic, &changed);
             }
         }
@@ -146,7 +146,6 @@ fn changed_partitions<'t>(
     cache: &ZnodeCache,
     topic: &'t Topic,
     end: &LogEnd,
-    epoch: ControllerEpoch,
 ) -> Vec<(PartitionIndex, &'t PartitionRegistration)> {
     let name = topic.name.as_str();
     let stored = cache.get(&paths::topic(name));
@@ -168,6 +167,6 @@ fn changed_partitions<'t>(
         });
         !is_assigned
             || !cache.contains_key(&paths::state(name, index))
-            || end.reveals_replacement(cache, (name, index), epoch)
+            || end.reveals_replacement(cache, name, index)
     }))
 }
