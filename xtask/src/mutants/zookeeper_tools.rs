@@ -211,8 +211,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
                 name: "tools: a write that changes nothing counts as a rollback",
                 edits: &[edit(
                     "controller/metadata-store/src/zookeeper/leader_state.rs",
-                    "if has_committed ||",
-                    "if !MUTATED && has_committed ||",
+                    "has_own ||",
+                    "!MUTATED && has_own ||",
                 )],
             },
             Mutant {
