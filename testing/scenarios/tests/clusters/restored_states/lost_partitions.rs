@@ -70,20 +70,25 @@ fn group_skips_no_record_of_the_new_partition() {
 
 #[test]
 fn only_transactions_in_the_restored_topic_are_fenced() {
-    let setup = zookeeper_setups().next().unwrap();
-    let fixture = &mut start_ledger(1, setup, "transaction.state.log.min.isr=1\n");
-    fixture.create_assigned_topic("__transaction_state", &[&[2]], &[]);
-    fixture.create_assigned_topic("other", &[&[3]], &[]);
-    let backup = back_up(fixture, &BOTH_ROOTS);
-    add_partition(fixture, &REPLICAS.map(|it| broker_id(it).0));
-    let [restored, other] = [TOPIC, "other"].map(|topic| begin(fixture, topic));
-    fixture.stop_node(0);
-    delete_all(fixture, &BOTH_ROOTS);
-    restore(fixture, &backup, false);
-    recover(fixture);
-    assert_eq!(
-        commit(fixture, TOPIC, restored),
-        ErrorCode::ProducerFenced.code()
-    );
-    assert_eq!(commit(fixture, "other", other), 0);
+    for adds_partition in [false, true] {
+        let setup = zookeeper_setups().next().unwrap();
+        let fixture = &mut start_ledger(1, setup, "transaction.state.log.min.isr=1\n");
+        fixture.create_assigned_topic("__transaction_state", &[&[2]], &[]);
+        fixture.create_assigned_topic("other", &[&[3]], &[]);
+        let backup = back_up(fixture, &BOTH_ROOTS);
+        add_partition(fixture, &REPLICAS.map(|it| broker_id(it).0));
+        let [restored, other] = [TOPIC, "other"].map(|topic| begin(fixture, topic));
+        fixture.stop_node(0);
+        delete_all(fixture, &BOTH_ROOTS);
+        restore(fixture, &backup, false);
+        if adds_partition {
+            append_partition(fixture, r#""1":[3]"#);
+        }
+        recover(fixture);
+        assert_eq!(
+            commit(fixture, TOPIC, restored),
+            ErrorCode::ProducerFenced.code()
+        );
+        assert_eq!(commit(fixture, "other", other), 0);
+    }
 }

@@ -3,12 +3,10 @@
 //! This is usually a restore of a part of the tree, which the metadata's history does not reveal.
 
 use std::collections::BTreeSet;
-use std::sync::Arc;
 
 use environment::Write;
 use metadata::{
-    ConfigResource, ConfigResourceType, Image, Record, Topic, UNACCEPTED_ROLLBACK,
-    unused_leader_epoch,
+    ConfigResource, ConfigResourceType, Image, Record, UNACCEPTED_ROLLBACK, unused_leader_epoch,
 };
 use types::{BrokerId, LeaderEpoch, PartitionIndex, Timestamp, TopicId};
 
@@ -43,16 +41,13 @@ impl Damage {
 
     /// Returns the writes that store the assignments of the outdated topics in `image`.
     pub(crate) fn assignment_writes(&self, image: &Image) -> Vec<WritePlan> {
-        let writes = self.outdated_topics(image).map(|topic| Write::Set {
+        let topics = (self.outdated_topics.iter()).filter_map(|id| image.topics().by_id(*id));
+        let writes = topics.map(|topic| Write::Set {
             path: paths::topic(topic.name.as_str()),
             data: content::encode_topic(topic, &[]),
             version: None,
         });
         Vec::from_iter(writes.map(|write| vec![write].into()))
-    }
-
-    fn outdated_topics<'a>(&self, image: &'a Image) -> impl Iterator<Item = &'a Arc<Topic>> {
-        (self.outdated_topics.iter()).filter_map(|id| image.topics().by_id(*id))
     }
 
     pub(super) fn has_replaced_partition(&self, topic: TopicId) -> bool {
@@ -94,7 +89,11 @@ impl Damage {
             first.push(ConfigResource::all_brokers().record(UNACCEPTED_ROLLBACK, time));
             first.extend(epoch.map(|it| image.partial_rollback_record(it, now)));
             // A transaction may have written to a partition that its topic has lost.
-            let topics = Vec::from_iter(self.outdated_topics(image).map(|it| it.name.as_str()));
+            let restored = image
+                .topics()
+                .iter()
+                .filter(|it| self.has_replaced_partition(it.id));
+            let topics = Vec::from_iter(restored.map(|it| it.name.as_str()));
             if !topics.is_empty() {
                 first.extend(image.producer_fencing_records(topics, now));
             }
