@@ -37,6 +37,15 @@ impl Fixture {
         })
     }
 
+    /// Copies the znodes of a stopped cluster to a new ensemble.
+    pub fn copy_to_new_ensemble(&mut self) {
+        let backup = self.back_up_zookeeper();
+        self.cluster
+            .simulation
+            .with_zookeeper(|it, _| it.reinstall());
+        self.restore_zookeeper(&backup);
+    }
+
     /// Puts the content of the znodes back, but not their versions. As in a snapshot, no znode
     /// has a higher zxid than `/highwater`.
     pub fn restore_zookeeper(&mut self, backup: &BTreeMap<String, Bytes>) {

@@ -482,8 +482,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
                 name: "tools: an election without a commit hides a restore",
                 edits: &[edit(
                     "controller/metadata-store/src/zookeeper/znodes/log_end.rs",
-                    "&& has_later_commit",
-                    "&& (MUTATED || has_later_commit)",
+                    "later_commits > 0",
+                    "(MUTATED || later_commits > 0)",
                 )],
             },
             Mutant {
@@ -504,6 +504,17 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             },
         ],
         test("clusters", "restored_states"),
+    ),
+    (
+        &[Mutant {
+            name: "tools: broker epochs fall in a new ensemble",
+            edits: &[edit(
+                "controller/metadata-store/src/session.rs",
+                "registered.0.saturating_add(distance)",
+                "if MUTATED { 0 } else { registered.0.saturating_add(distance) }",
+            )],
+        }],
+        test("clusters", "older_disk_from_before_the_copy"),
     ),
     (
         &[Mutant {

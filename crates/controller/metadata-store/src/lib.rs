@@ -12,6 +12,7 @@
 mod batch;
 mod embedded;
 mod memory;
+mod session;
 mod store;
 mod zookeeper;
 
@@ -29,9 +30,10 @@ pub use embedded::{
     write_initial_voters,
 };
 pub use memory::{Memory, MemoryFaults};
+pub use session::{SessionEpoch, StoreSession};
 pub use store::{
-    CommittedBatch, Effects, ExternalRequest, FetchedLog, LogFetch, RequestedChange, SessionEpoch,
-    Store, StoreEvent, Ticket, TrackedReplica,
+    CommittedBatch, Effects, ExternalRequest, FetchedLog, LogFetch, RequestedChange, Store,
+    StoreEvent, Ticket, TrackedReplica,
 };
 pub use zookeeper::{
     BrokerAddress, ImportBlocker, ImportPlan, SkippedZnodes, ZnodeTree, Zookeeper,

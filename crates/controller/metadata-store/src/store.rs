@@ -10,9 +10,9 @@ use codec::Records;
 use environment::{CallError, CallId, JobId, Output, Response, ZookeeperEvent};
 use metadata::{ConfigResource, Position, Record};
 use quorum_core::{FetchPlan, LogPosition};
-use types::{
-    BrokerEpoch, BrokerId, ControllerEpoch, DirectoryId, Instant, Now, Offset, Timestamp, TopicId,
-};
+use types::{BrokerId, ControllerEpoch, DirectoryId, Instant, Now, Offset, Timestamp, TopicId};
+
+use crate::SessionEpoch;
 
 /// Identifies a commit. The controller chooses the value.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
@@ -106,17 +106,6 @@ pub enum RequestedChange {
         values: BTreeMap<Arc<str>, Option<Arc<str>>>,
     },
     DeleteTopic(TopicId),
-}
-
-/// Source of the epoch for a broker's next registration.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum SessionEpoch {
-    /// The store does not track sessions, so the epoch is the offset of the registration record.
-    Offset,
-    /// The epoch comes from the broker's session with the store.
-    Session(BrokerEpoch),
-    /// The broker has no session with the store and cannot register without one.
-    None,
 }
 
 /// Events and outputs produced by a call to a store.

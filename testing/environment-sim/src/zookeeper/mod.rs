@@ -283,6 +283,12 @@ impl SimZookeeper {
         self.settings.breaks_one_in = one_in;
     }
 
+    /// Replaces the ensemble with an empty one, whose zxids start over. No client may be connected.
+    pub fn reinstall(&mut self) {
+        assert!(self.sessions.is_empty(), "a session is open");
+        *self = Self::new(self.settings.clone());
+    }
+
     /// Returns a znode from the leader's tree.
     #[must_use]
     pub fn get(&self, path: &str) -> Option<(Bytes, Stat)> {

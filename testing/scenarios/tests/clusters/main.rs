@@ -42,6 +42,7 @@ mod migration;
 mod min_isr_changes;
 mod missing_files;
 mod move_completion;
+mod new_ensemble;
 mod node_user;
 mod old_formats;
 mod older_segments;

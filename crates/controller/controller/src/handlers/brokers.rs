@@ -169,11 +169,11 @@ fn build_registration_context<'a>(
                 now: context.now.wall,
             })
         }
-        // Each incarnation has its own session, so an unchanged epoch means that the registered
+        // Each incarnation has its own session, so an unchanged one means that the registered
         // process may still be running.
-        SessionEpoch::Session(epoch) => Some(RegistrationContext {
-            epoch,
-            registered: match existing.is_some_and(|existing| existing.epoch == epoch) {
+        SessionEpoch::Session(session) => Some(RegistrationContext {
+            epoch: session.epoch(existing.map_or(BrokerEpoch::NONE, |it| it.epoch)),
+            registered: match existing.is_some_and(|it| session.has_epoch(it.epoch)) {
                 true => RegisteredProcess::PossiblyRunning,
                 false => RegisteredProcess::WithoutSession,
             },
@@ -200,7 +200,7 @@ fn stored_runs(request: &BrokerRegistrationRequest) -> Option<StoredRuns> {
 fn matches_store_session(broker: BrokerId, epoch: BrokerEpoch, store: &dyn Store) -> Option<bool> {
     match store.session_epoch(broker) {
         SessionEpoch::Offset => Some(true),
-        SessionEpoch::Session(session) => Some(session == epoch),
+        SessionEpoch::Session(session) => Some(session.has_epoch(epoch)),
         SessionEpoch::None => None,
     }
 }

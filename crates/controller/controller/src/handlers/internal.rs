@@ -118,7 +118,8 @@ impl SessionEnded {
 }
 
 fn has_lost_session(broker: &BrokerRegistration, context: &DecisionContext<'_>) -> bool {
-    context.store.session_epoch(broker.id) != SessionEpoch::Session(broker.epoch)
+    let session = context.store.session_epoch(broker.id);
+    !session.has_epoch(broker.epoch)
 }
 
 impl Job for SessionEnded {

@@ -127,7 +127,8 @@ impl State {
         if let (SessionEpoch::Session(session), Some(endpoint)) =
             (session, self.endpoint_of(leader))
         {
-            self.probes.begin(leader, session, endpoint, now.instant);
+            let epoch = session.epoch(BrokerEpoch::NONE);
+            self.probes.begin(leader, epoch, endpoint, now.instant);
         }
     }
 

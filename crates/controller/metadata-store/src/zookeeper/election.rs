@@ -13,7 +13,7 @@ use super::leader_state::{LeaderState, Term};
 use super::operations::{OperationPurpose, describe_failure};
 use super::znodes::{content, paths};
 use super::{Role, Zookeeper};
-use crate::{Effects, SessionEpoch, Store as _, StoreEvent};
+use crate::{Effects, Store as _, StoreEvent};
 
 /// Delay before retrying after the znodes could not be read.
 const RETRY_BACKOFF: Duration = Duration::from_secs(5);
@@ -246,8 +246,8 @@ impl Zookeeper {
         effects: &mut Effects,
     ) {
         let owner = self.controller_owner.flatten().map(|(broker, _)| broker);
-        let is_target = owner == Some(controller)
-            && self.session_epoch(controller) == SessionEpoch::Session(session);
+        let is_target =
+            owner == Some(controller) && self.session_epoch(controller).has_epoch(session);
         if let Some((epoch, _)) = self.epoch.filter(|_| is_target) {
             self.dead_controller = Some((epoch, controller));
             self.maybe_start_election(now, effects);
@@ -391,7 +391,7 @@ impl Zookeeper {
             Operation::Sync,
             effects,
         );
-        for path in paths::WRITTEN_BY_COMMITS {
+        for path in paths::READ_AFTER_ELECTION {
             self.read_into_cache(path, effects);
         }
         self.maybe_become_active(now, effects);

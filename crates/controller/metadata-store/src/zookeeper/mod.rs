@@ -38,9 +38,9 @@ use environment::{
 };
 use metadata::{Position, Record};
 use quorum_core::LogPosition;
-use types::{BrokerEpoch, BrokerId, ControllerEpoch, Instant, Now, Offset, Timestamp};
+use types::{BrokerId, ControllerEpoch, Instant, Now, Offset, Timestamp};
 
-use crate::{Effects, FetchedLog, LogFetch, SessionEpoch, Store, StoreEvent, Ticket};
+use crate::{Effects, FetchedLog, LogFetch, SessionEpoch, Store, StoreEvent, StoreSession, Ticket};
 pub use export::{ExportPlan, plan_export};
 use handover::Handover;
 pub use handover::QuorumClaim;
@@ -395,7 +395,7 @@ impl Store for Zookeeper {
 
     fn session_epoch(&self, broker: BrokerId) -> SessionEpoch {
         match self.brokers.get(&broker) {
-            Some(session) => SessionEpoch::Session(BrokerEpoch(session.creation_zxid)),
+            Some(session) => SessionEpoch::Session(StoreSession(session.creation_zxid)),
             None => SessionEpoch::None,
         }
     }

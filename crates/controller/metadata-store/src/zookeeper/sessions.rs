@@ -1,5 +1,5 @@
 //! Tracks broker sessions. `/brokers/ids/N` is ephemeral, and the ID of the ZooKeeper transaction
-//! that created it is the broker epoch (KIP-380).
+//! that created it [determines the broker epoch](crate::StoreSession::epoch).
 
 use environment::{Change, Operation, OperationResponse, Stat, Write, ZookeeperError};
 use types::{BrokerId, Instant, Now};

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use environment_sim::SimDisk;
 use metadata::records::RegisterBrokerRecord;
-use types::{BrokerEpoch, ControllerEpoch};
+use types::ControllerEpoch;
 
 use super::{ZookeeperCluster, new_disk, outcome_of, port, settings, wait_for_controller};
 use crate::tests::{TestCluster, campaign_all, node, records, view_of, wait_for, wait_for_leader};
@@ -16,7 +16,7 @@ fn restarted_process_reclaims_its_znodes_immediately() {
     campaign_all(&mut test_cluster);
     let (_, epoch) = wait_for_controller(&mut test_cluster, ControllerEpoch(0));
     test_cluster.advance(Duration::from_millis(100));
-    let SessionEpoch::Session(BrokerEpoch(before)) =
+    let SessionEpoch::Session(crate::StoreSession(before)) =
         test_cluster.instances[0].session_epoch(node(0))
     else {
         panic!("it has a session");
@@ -25,7 +25,7 @@ fn restarted_process_reclaims_its_znodes_immediately() {
     test_cluster.advance(Duration::from_millis(500));
     let (_, newer) = wait_for_controller(&mut test_cluster, epoch);
     assert_eq!(newer, epoch.next(), "long before the old session ends");
-    let SessionEpoch::Session(BrokerEpoch(after)) =
+    let SessionEpoch::Session(crate::StoreSession(after)) =
         test_cluster.instances[0].session_epoch(node(0))
     else {
         panic!("it has a session");

@@ -50,7 +50,7 @@ pub(crate) fn read_scope(path: &str) -> ReadScope {
         ["latest_producer_id_block" | "highwater"]
         | [
             "highwater",
-            "commit" | "features" | "producer_ids" | "has_defaults",
+            "commit" | "features" | "producer_ids" | "has_defaults" | "migration",
         ] => ReadScope::Data,
         ["highwater", "brokers" | "controllers" | "security", _] => ReadScope::Data,
         ["highwater", "config" | "topics", _, _] => ReadScope::Data,

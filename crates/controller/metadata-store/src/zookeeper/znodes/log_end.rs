@@ -112,7 +112,8 @@ impl LogEnd {
         (!self.is_obsolete).then(|| json_bytes(&json))
     }
 
-    /// Returns `None` if the content is invalid, or empty as earlier releases leave it.
+    /// Returns `None` if the content is invalid, or empty as earlier releases leave it. Also
+    /// returns `None` if a quorum of an earlier release has rewritten the tree since.
     pub(crate) fn read(cache: &ZnodeCache, reader: ControllerEpoch) -> Option<Self> {
         let (data, stat) = cache.get(paths::HIGHWATER_ROOT)?;
         let mut object = parse_versioned(data, 1).ok()?;
@@ -127,8 +128,13 @@ impl LogEnd {
         let current_count = cache
             .get(paths::COMMIT)
             .and_then(|(data, stat)| Some(count_commits(stat.version, read_commit(data).ok()??.0)));
-        let has_later_commit =
-            integer_field(&object, "commit_count").is_ok_and(|it| Some(it) < current_count);
+        let later_commits = (current_count.zip(integer_field(&object, "commit_count").ok()))
+            .map_or(0, |(current, stored)| current.saturating_sub(stored));
+        // A migration raises the epoch without an election, which lowers the count.
+        let is_later = |(_, it): &(_, Stat)| it.modified_zxid > zxid && zxid > 0;
+        if later_commits < 0 && cache.get(paths::MIGRATION).is_some_and(is_later) {
+            return None;
+        }
         Some(Self {
             position: Position {
                 epoch,
@@ -137,7 +143,7 @@ impl LogEnd {
             zxid,
             replaced: replaced.unwrap_or_default(),
             has_foreign_settings: object.contains_key("foreign_settings"),
-            is_obsolete: epoch.next() < reader && has_later_commit,
+            is_obsolete: epoch.next() < reader && later_commits > 0,
             reader,
         })
     }
@@ -180,6 +186,7 @@ impl LogEnd {
 
 #[cfg(test)]
 mod tests {
+    use super::super::content::encode_commit;
     use super::*;
 
     /// Returns whether partition 0 of `topic` is replaced, if it was written with the log end.
@@ -207,6 +214,32 @@ mod tests {
             assert!(data.len() < LIST_BYTES_MAX);
             let found = ["orders", "other"].map(|topic| is_replaced(topic, &data, 1));
             assert_eq!(found, expected);
+        }
+    }
+
+    #[test]
+    fn log_end_is_void_after_migration_that_an_earlier_release_has_rolled_back() {
+        // The last commit had the zxid 7, and made version 10 in epoch 1.
+        for (epoch, migration_zxid, is_valid) in [(4, 9, false), (4, 5, true), (2, 9, true)] {
+            let stat = |modified_zxid, version| Stat {
+                modified_zxid,
+                version,
+                ..Stat::default()
+            };
+            let epoch = ControllerEpoch(epoch);
+            let data = LogEnd::encode(Position::default(), 9, &Default::default(), false);
+            let cache = ZnodeCache::from([
+                (paths::HIGHWATER_ROOT.into(), (data, stat(7, 1))),
+                (
+                    paths::COMMIT.into(),
+                    (encode_commit(epoch, 0), stat(10, 11)),
+                ),
+                (
+                    paths::MIGRATION.into(),
+                    (Bytes::new(), stat(migration_zxid, 1)),
+                ),
+            ]);
+            assert_eq!(LogEnd::read(&cache, epoch).is_some(), is_valid);
         }
     }
 

@@ -105,7 +105,10 @@ impl TargetTree {
 /// Returns whether a znode stays even if the image has nothing to store in it.
 fn is_kept(path: &str) -> bool {
     let is_acl_parent = path.starts_with(paths::ACLS) && read_scope(path) == ReadScope::Children;
-    is_acl_parent || paths::INITIAL_ZNODES.contains(&path) || path.starts_with(paths::CONTROLLERS)
+    is_acl_parent
+        || path == paths::MIGRATION
+        || paths::INITIAL_ZNODES.contains(&path)
+        || path.starts_with(paths::CONTROLLERS)
 }
 
 /// Gives a partition's `state` znode its data and the version `target`.
