@@ -291,7 +291,7 @@ fn build_registration(
 fn new_rollback(image: &Image, stamp: HistoryStamp, now: Timestamp) -> Rollback {
     Rollback {
         declared_at: stamp.declared_at,
-        ..Rollback::after(stamp.rollback.max(image.last_rollback()), now)
+        ..Rollback::after(stamp.rollback.max(image.highest_skipped_epoch()), now)
     }
 }
 

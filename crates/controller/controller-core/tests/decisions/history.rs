@@ -124,6 +124,20 @@ fn second_restore_skips_epochs_of_first_even_if_clock_stands_still() {
 }
 
 #[test]
+fn rollback_follows_the_epochs_of_a_partial_one() {
+    let mut simulation = cluster();
+    let skipped = types::LeaderEpoch(1 << 29);
+    let record = simulation.image.partial_rollback_record(skipped, WALL);
+    simulation.apply(controller_core::Decision::atomic(vec![record], ()));
+    restart_with(
+        &mut simulation,
+        1,
+        HistoryStamp::declared_restore(None, WALL),
+    );
+    assert!(simulation.image.last_rollback() > skipped);
+}
+
+#[test]
 fn only_restore_that_is_declared_after_rollback_is_another_one() {
     let declared_at = |ms| HistoryStamp::declared_restore(None, Timestamp(WALL.0 + ms));
     let mut simulation = cluster();

@@ -144,7 +144,7 @@ impl StoppedLog {
             .open_transaction()
             .map(|_| AbortTransactionRecord { reason }.into());
         let mut records = Vec::from_iter(abort);
-        let rollback = Rollback::after(self.image.last_rollback(), now);
+        let rollback = Rollback::after(self.image.highest_skipped_epoch(), now);
         let before_shutdown = self.image_before_failed_shutdown(survivor);
         for topic in self.image.topics().iter() {
             for (&index, partition) in topic.partitions.iter() {
