@@ -442,8 +442,16 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
                 name: "tools: a transaction commits in a restored topic",
                 edits: &[edit(
                     "controller/metadata-store/src/zookeeper/znodes/damage.rs",
-                    "!topics.is_empty()",
-                    "!MUTATED && !topics.is_empty()",
+                    "if may_lack_partitions {",
+                    "if !MUTATED && may_lack_partitions {",
+                )],
+            },
+            Mutant {
+                name: "tools: a removed topic goes unnoticed",
+                edits: &[edit(
+                    "controller/metadata-store/src/zookeeper/znodes/log_end.rs",
+                    "json!(topic_count)",
+                    "json!(if MUTATED { 0 } else { topic_count })",
                 )],
             },
             Mutant {
@@ -474,8 +482,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
                 name: "tools: a later commit hides a restored topic znode",
                 edits: &[edit(
                     "controller/metadata-store/src/zookeeper/znodes/log_end.rs",
-                    "self.replaced.contains(topic)",
-                    "!MUTATED && self.replaced.contains(topic)",
+                    "self.lists(topic)",
+                    "!MUTATED && self.lists(topic)",
                 )],
             },
             Mutant {

@@ -151,11 +151,11 @@ impl Image {
         topic_bound_records(names, bound)
     }
 
-    /// Returns the records that keep all existing producers from committing in `topics`.
+    /// Returns the records that keep all existing producers from committing a transaction.
     #[must_use]
-    pub fn producer_fencing_records(&self, topics: Vec<&str>, now: Timestamp) -> Vec<Record> {
+    pub fn producer_fencing_records(&self, now: Timestamp) -> Vec<Record> {
         let (bound, last) = self.producer_bound(BrokerId::NONE, now);
-        let mut records = topic_bound_records(topics, bound);
+        let mut records = topic_bound_records(vec![TRANSACTION_STATE], bound);
         records.extend(last);
         records
     }

@@ -454,10 +454,9 @@ impl LeaderState {
             offset: self.next_send_offset,
         };
         let has_foreign_settings = self.requests.has_unannounced_changes();
-        (
-            Some(end),
-            Some(LogEnd::encode(end, count, replaced, has_foreign_settings)),
-        )
+        let topics = self.image.topics().len();
+        let data = LogEnd::encode(end, count, topics, replaced, has_foreign_settings);
+        (Some(end), Some(data))
     }
 
     /// Records that `count` more records of the oldest commit are committed, ending at

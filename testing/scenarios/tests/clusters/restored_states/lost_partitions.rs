@@ -1,9 +1,10 @@
-//! A restore of a topic removes a partition that was added after the backup.
+//! A restore removes a partition that was added after the backup, or the whole topic.
 
 use protocol::ErrorCode;
 use scenarios::{GROUP, offset_commit_request, produce_request};
 
 use super::*;
+use crate::ledger::PROMPT_DELETION;
 use crate::restored_groups::{committed_offset, send_commit};
 use crate::restored_transactions::{begin, commit};
 
@@ -69,26 +70,45 @@ fn group_skips_no_record_of_the_new_partition() {
 }
 
 #[test]
-fn only_transactions_in_the_restored_topic_are_fenced() {
-    for adds_partition in [false, true] {
+fn transaction_cannot_commit_after_a_partition_may_have_been_lost() {
+    let changes: [fn(&mut Fixture, &Backup); 4] = [
+        |it, backup| restore(it, backup, false),
+        |it, backup| {
+            restore(it, backup, false);
+            append_partition(it, r#""1":[3]"#);
+        },
+        |_, _| {},
+        |it, _| delete(it, &format!("/config/topics/{TOPIC}")),
+    ];
+    for change in changes {
         let setup = zookeeper_setups().next().unwrap();
         let fixture = &mut start_ledger(1, setup, "transaction.state.log.min.isr=1\n");
         fixture.create_assigned_topic("__transaction_state", &[&[2]], &[]);
         fixture.create_assigned_topic("other", &[&[3]], &[]);
         let backup = back_up(fixture, &BOTH_ROOTS);
         add_partition(fixture, &REPLICAS.map(|it| broker_id(it).0));
-        let [restored, other] = [TOPIC, "other"].map(|topic| begin(fixture, topic));
-        fixture.stop_node(0);
+        let producer = begin(fixture, "other");
+        (0..4).for_each(|member| fixture.stop_node(member));
         delete_all(fixture, &BOTH_ROOTS);
-        restore(fixture, &backup, false);
-        if adds_partition {
-            append_partition(fixture, r#""1":[3]"#);
-        }
-        recover(fixture);
-        assert_eq!(
-            commit(fixture, TOPIC, restored),
-            ErrorCode::ProducerFenced.code()
-        );
-        assert_eq!(commit(fixture, "other", other), 0);
+        change(fixture, &backup);
+        fixture.start_nodes();
+        fixture.run_for_secs(20);
+        assert!(has_unaccepted_rollback(fixture));
+        let fenced = ErrorCode::ProducerFenced.code();
+        assert_eq!(commit(fixture, "other", producer), fenced);
     }
+}
+
+#[test]
+fn running_brokers_keep_the_logs_of_a_removed_topic() {
+    let setup = zookeeper_setups().next().unwrap();
+    let fixture = &mut start_ledger(1, setup, PROMPT_DELETION);
+    let backup = back_up(fixture, &BOTH_ROOTS);
+    delete_all(fixture, &BOTH_ROOTS);
+    restart_controller(fixture);
+    fixture.run_for_secs(120);
+    assert!(has_unaccepted_rollback(fixture));
+    restore(fixture, &backup, false);
+    restart_controller(fixture);
+    assert_recovers_with(fixture, &[0]);
 }

@@ -19,6 +19,8 @@ pub(crate) struct Damage {
     pub(super) replaced_states: BTreeSet<(TopicId, PartitionIndex)>,
     /// Topics whose ID and assignment may be outdated.
     pub(super) outdated_topics: Vec<TopicId>,
+    /// The number of topics that are gone, although no controller has deleted them.
+    pub(super) missing_topics: usize,
     pub(super) lost_configs: Vec<ConfigResource>,
     /// Whether settings were written on which no controller has decided.
     pub(super) has_foreign_settings: bool,
@@ -79,8 +81,16 @@ impl Damage {
                  accept-history`"
             );
         }
+        if self.missing_topics > 0 {
+            tracing::error!(
+                topics = self.missing_topics,
+                "another program has removed the znodes of topics from ZooKeeper. The brokers \
+                 keep their logs: restore those znodes, or run `highwater cluster accept-history`"
+            );
+        }
+        let may_lack_partitions = self.missing_topics > 0 || !states.is_empty();
         // Other znodes may have been restored along with the rewritten ones.
-        let is_rollback = self.has_foreign_settings || !rewritten.is_empty() || !states.is_empty();
+        let is_rollback = may_lack_partitions || self.has_foreign_settings || !rewritten.is_empty();
         if settings.is_empty() && is_rollback {
             settings.push(Vec::new());
         }
@@ -88,14 +98,9 @@ impl Damage {
             let time = Some(now.0.to_string());
             first.push(ConfigResource::all_brokers().record(UNACCEPTED_ROLLBACK, time));
             first.extend(epoch.map(|it| image.partial_rollback_record(it, now)));
-            // A transaction may have written to a partition that its topic has lost.
-            let restored = image
-                .topics()
-                .iter()
-                .filter(|it| self.has_replaced_partition(it.id));
-            let topics = Vec::from_iter(restored.map(|it| it.name.as_str()));
-            if !topics.is_empty() {
-                first.extend(image.producer_fencing_records(topics, now));
+            // Any transaction may have written to a lost partition.
+            if may_lack_partitions {
+                first.extend(image.producer_fencing_records(now));
             }
         }
         Corrections { settings, states }

@@ -16,7 +16,7 @@ use super::{ZnodeCache, paths};
 
 /// Maximum size of the list of partitions, so that it fits into any write.
 const LIST_BYTES_MAX: usize = 32 << 10;
-const ALL_PARTITIONS: &str = "*";
+const WILDCARD: &str = "*";
 
 /// The partitions whose znodes another program has written, each as `TOPIC/PARTITION`, and
 /// the topics whose own znode it has written.
@@ -33,7 +33,7 @@ impl ReplacedPartitions {
             self.bytes += bytes;
         }
         if self.bytes > LIST_BYTES_MAX {
-            self.names = [ALL_PARTITIONS.to_owned()].into();
+            self.names = [WILDCARD.to_owned()].into();
             self.bytes = LIST_BYTES_MAX;
         }
     }
@@ -50,6 +50,7 @@ pub(crate) struct LogEnd {
     pub(crate) position: Position,
     /// The zxid of that commit.
     zxid: i64,
+    topic_count: usize,
     replaced: BTreeSet<String>,
     has_foreign_settings: bool,
     /// Whether a controller of an earlier release, which stores no log end, has committed since.
@@ -67,12 +68,14 @@ pub(crate) fn count_commits(version: i32, epoch: ControllerEpoch) -> i64 {
 fn to_json(
     position: Position,
     commit_count: i64,
+    topic_count: usize,
     replaced: &BTreeSet<String>,
     has_foreign_settings: bool,
 ) -> Value {
     let (epoch, offset) = (position.epoch.0, position.offset.0);
     let mut json = json!({"version": 1, "controller_epoch": epoch, "end_offset": offset});
     json["commit_count"] = json!(commit_count);
+    json["topic_count"] = json!(topic_count);
     if !replaced.is_empty() {
         json["replaced_partitions"] = json!(replaced);
     }
@@ -87,12 +90,14 @@ impl LogEnd {
     pub(crate) fn encode(
         position: Position,
         commit_count: i64,
+        topic_count: usize,
         replaced: &ReplacedPartitions,
         has_foreign_settings: bool,
     ) -> Bytes {
         json_bytes(&to_json(
             position,
             commit_count,
+            topic_count,
             &replaced.names,
             has_foreign_settings,
         ))
@@ -105,6 +110,7 @@ impl LogEnd {
         let mut json = to_json(
             self.position,
             commit_count,
+            self.topic_count,
             &self.replaced,
             self.has_foreign_settings,
         );
@@ -141,6 +147,7 @@ impl LogEnd {
                 offset: Offset(integer_field(&object, "end_offset").ok()?),
             },
             zxid,
+            topic_count: integer_field(&object, "topic_count").unwrap_or(0),
             replaced: replaced.unwrap_or_default(),
             has_foreign_settings: object.contains_key("foreign_settings"),
             is_obsolete: epoch.next() < reader && later_commits > 0,
@@ -157,8 +164,20 @@ impl LogEnd {
         self.has_foreign_settings && !self.is_obsolete
     }
 
+    /// Returns how many topics another program has removed, if the tree has `found` topics.
+    pub(super) fn missing_topics(&self, found: usize) -> usize {
+        match self.is_obsolete {
+            true => 0,
+            false => self.topic_count.saturating_sub(found),
+        }
+    }
+
     pub(super) fn lists_topic(&self, topic: &str) -> bool {
-        self.replaced.contains(topic) && !self.is_obsolete
+        self.lists(topic) && !self.is_obsolete
+    }
+
+    fn lists(&self, name: &str) -> bool {
+        self.replaced.contains(name) || self.replaced.contains(WILDCARD)
     }
 
     /// Returns whether another program has written the znodes of a partition that has a state.
@@ -173,13 +192,10 @@ impl LogEnd {
         };
         let extras = cache.get(&paths::partition_extras(topic, index));
         let zxid = (stat.modified_zxid).max(extras.map_or(0, |(_, it)| it.modified_zxid));
-        let is_listed = |it: &BTreeSet<String>| {
-            !it.is_empty()
-                && (it.contains(ALL_PARTITIONS) || it.contains(&format!("{topic}/{index}")))
-        };
+        let is_listed = !self.replaced.is_empty() && self.lists(&format!("{topic}/{index}"));
         // A controller in between ran an earlier release, or has already corrected the partition.
         let is_in_between = |writer| self.position.epoch < writer && writer < self.reader;
-        (zxid > self.zxid || is_listed(&self.replaced))
+        (zxid > self.zxid || is_listed)
             && !read_state(state).is_ok_and(|it| is_in_between(it.controller_epoch))
     }
 }
@@ -206,14 +222,17 @@ mod tests {
     }
 
     #[test]
-    fn list_that_is_too_long_stands_for_all_partitions() {
+    fn list_that_is_too_long_stands_for_all_names() {
         for (count, expected) in [(10, [true, false]), (10_000, [true, true])] {
             let mut replaced = ReplacedPartitions::default();
             (0..count).for_each(|index| replaced.insert(format!("orders/{index}")));
-            let data = LogEnd::encode(Position::default(), 0, &replaced, false);
+            let data = LogEnd::encode(Position::default(), 0, 0, &replaced, false);
             assert!(data.len() < LIST_BYTES_MAX);
             let found = ["orders", "other"].map(|topic| is_replaced(topic, &data, 1));
             assert_eq!(found, expected);
+            let cache = [(paths::HIGHWATER_ROOT.into(), (data, Stat::default()))].into();
+            let end = LogEnd::read(&cache, ControllerEpoch(1)).expect("valid");
+            assert_eq!(end.lists_topic("other"), expected[1]);
         }
     }
 
@@ -227,7 +246,7 @@ mod tests {
                 ..Stat::default()
             };
             let epoch = ControllerEpoch(epoch);
-            let data = LogEnd::encode(Position::default(), 9, &Default::default(), false);
+            let data = LogEnd::encode(Position::default(), 9, 0, &Default::default(), false);
             let cache = ZnodeCache::from([
                 (paths::HIGHWATER_ROOT.into(), (data, stat(7, 1))),
                 (
@@ -247,6 +266,7 @@ mod tests {
     fn tree_that_was_copied_in_one_transaction_is_replaced() {
         let data = LogEnd::encode(
             Position::default(),
+            0,
             0,
             &ReplacedPartitions::default(),
             false,

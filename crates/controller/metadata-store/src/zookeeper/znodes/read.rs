@@ -85,12 +85,7 @@ pub(crate) fn read_tree_lenient(
             reader.push(path, registration.to_record().into());
         }
     }
-    for (path, name, (data, _)) in children(cache, paths::TOPICS) {
-        if has_topic(cache, name) {
-            let read = reader.read_topic(path, name, data);
-            reader.ok_or_collect(read);
-        }
-    }
+    reader.read_topics();
     reader.read_configs();
     let read = reader.read_producer_ids();
     reader.ok_or_collect(read);
@@ -179,6 +174,21 @@ impl TreeReader<'_> {
             self.push(paths::FEATURES, record.into());
         }
         Ok(())
+    }
+
+    fn read_topics(&mut self) {
+        let mut count = 0;
+        for (path, name, (data, _)) in children(self.cache, paths::TOPICS) {
+            if has_topic(self.cache, name) {
+                count += 1;
+                let read = self.read_topic(path, name, data);
+                self.ok_or_collect(read);
+            }
+        }
+        self.damage.missing_topics = self
+            .log_end
+            .as_ref()
+            .map_or(0, |it| it.missing_topics(count));
     }
 
     fn read_topic(&mut self, path: &str, name: &str, data: &[u8]) -> Result<(), MalformedZnode> {
