@@ -377,8 +377,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
                 name: "tools: a topic that returns without settings gets the defaults",
                 edits: &[edit(
                     "controller/metadata-store/src/zookeeper/znodes/read.rs",
-                    "topic || self.damage.has_replaced",
-                    "topic || !MUTATED && self.damage.has_replaced",
+                    "topic || is_replaced",
+                    "topic || !MUTATED && is_replaced",
                 )],
             },
             Mutant {
@@ -394,8 +394,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
                 name: "tools: a tool's partition starts at epoch 0",
                 edits: &[edit(
                     "controller/metadata-store/src/zookeeper/znodes/read.rs",
-                    "highest_skipped_epoch(cache).",
-                    "highest_skipped_epoch(cache).filter(|_| !MUTATED).",
+                    "history(cache)",
+                    "history(cache).filter(|_| !MUTATED)",
                 )],
             },
             Mutant {
@@ -490,8 +490,24 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
                 name: "tools: an election without a commit hides a restore",
                 edits: &[edit(
                     "controller/metadata-store/src/zookeeper/znodes/log_end.rs",
-                    "later_commits > 0",
-                    "(MUTATED || later_commits > 0)",
+                    "&& has_later_commit",
+                    "&& (MUTATED || has_later_commit)",
+                )],
+            },
+            Mutant {
+                name: "tools: an empty log end hides a restore",
+                edits: &[edit(
+                    "controller/metadata-store/src/zookeeper/znodes/log_end.rs",
+                    "parse_object(data).is_err()",
+                    "!MUTATED && parse_object(data).is_err()",
+                )],
+            },
+            Mutant {
+                name: "tools: a returning topic has the settings of its replacement",
+                edits: &[edit(
+                    "controller/metadata-store/src/zookeeper/znodes/read.rs",
+                    "&& ids_match == Some(false)",
+                    "&& !MUTATED && ids_match == Some(false)",
                 )],
             },
             Mutant {

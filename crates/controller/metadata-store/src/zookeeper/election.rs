@@ -391,7 +391,7 @@ impl Zookeeper {
             Operation::Sync,
             effects,
         );
-        for path in paths::READ_AFTER_ELECTION {
+        for path in paths::WRITTEN_BY_COMMITS {
             self.read_into_cache(path, effects);
         }
         self.maybe_become_active(now, effects);

@@ -107,7 +107,7 @@ impl Zookeeper {
     ) {
         match change {
             Change::Created => self.load_into_cache(path, effects),
-            Change::Data if paths::READ_AFTER_ELECTION.contains(&path) => {}
+            Change::Data if paths::WRITTEN_BY_COMMITS.contains(&path) => {}
             Change::Data => {
                 if matches!(read_scope(path), ReadScope::Data | ReadScope::All) {
                     self.read_into_cache(path, effects);

@@ -112,3 +112,19 @@ fn running_brokers_keep_the_logs_of_a_removed_topic() {
     restart_controller(fixture);
     assert_recovers_with(fixture, &[0]);
 }
+
+#[test]
+fn returning_topic_does_not_inherit_the_retention_of_its_replacement() {
+    let fixture = &mut start(1, zookeeper_setups().next().unwrap());
+    let backup = back_up(fixture, &BOTH_ROOTS[..1]);
+    delete_all(fixture, &BOTH_ROOTS[..1]);
+    restart_controller(fixture);
+    fixture.run_for_secs(10);
+    fixture.create_assigned_topic(TOPIC, &[&[1]], &[]);
+    (0..4).rev().for_each(|member| fixture.stop_node(member));
+    delete_all(fixture, &BOTH_ROOTS[..1]);
+    restore(fixture, &backup, false);
+    assert_recovers_with(fixture, &[0]);
+    let settings = read(fixture, &format!("/config/topics/{TOPIC}")).unwrap();
+    assert!(settings.contains(r#""retention.ms":"-1""#), "{settings}");
+}

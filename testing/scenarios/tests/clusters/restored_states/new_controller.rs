@@ -196,7 +196,7 @@ fn running_replica_reveals_the_restored_state_of_an_earlier_release() {
             recover(fixture);
         }
         put(fixture, &state_path(), &backup);
-        put(fixture, "/highwater", "");
+        put(fixture, "/highwater", r#"{"version":1}"#);
         elect_again(fixture);
         fixture.run_for_secs(5);
         recover(fixture);
@@ -298,5 +298,31 @@ fn controller_that_fails_during_its_cleanup_hides_no_restore() {
         recover(fixture);
         let epoch = fixture.partition(TOPIC, 0).leader_epoch;
         assert!(epoch.0 >= 1_000, "restored before: {is_restored_before}");
+    }
+}
+
+#[test]
+fn restore_is_noticed_however_it_leaves_the_log_end() {
+    for is_emptied in [false, true] {
+        let fixture = &mut start(1, zookeeper_setups().next().unwrap());
+        let state = read(fixture, &state_path()).unwrap();
+        fixture.stop_node(1);
+        write(fixture, 1);
+        [2, 3, 0].into_iter().for_each(|it| fixture.stop_node(it));
+        if is_emptied {
+            put(fixture, "/highwater", "");
+        } else {
+            let commit = read(fixture, "/highwater/commit").unwrap();
+            delete(fixture, "/highwater/commit");
+            put(fixture, "/highwater/commit", &commit);
+            let migration = r#"{"version":1,"phase":"rolled-back","id":"AAAAAAAAAAAAAAAAAAAACA",
+                "controllers":[{"id":7,"host":"n7","port":9093}]}"#;
+            put(fixture, "/highwater/migration", migration);
+        }
+        put(fixture, &state_path(), &state);
+        (0..2).for_each(|member| fixture.start_node(member));
+        fixture.run_for_secs(30);
+        assert!(has_unaccepted_rollback(fixture), "emptied: {is_emptied}");
+        assert_recovers_with(fixture, &[0, 1]);
     }
 }

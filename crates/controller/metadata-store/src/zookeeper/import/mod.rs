@@ -15,6 +15,7 @@ use metadata::{Image, PartitionRegistration, Position, Topic};
 use types::{BrokerId, ControllerEpoch, Offset, Uuid};
 
 use super::znodes::content::MalformedZnode;
+use super::znodes::log_end::NO_LOG_END;
 use super::znodes::migration::Migration;
 use super::znodes::{ZnodeCache, content, paths, read_tree_lenient, registrations};
 
@@ -360,7 +361,11 @@ fn import_writes(tree: &ZnodeTree, plan: &ImportPlan) -> Vec<Vec<Write>> {
     let initial_znodes = paths::INITIAL_ZNODES
         .into_iter()
         .filter(|path| *path != paths::COMMIT && !tree.contains_key(*path))
-        .map(|path| create(path.to_owned(), Bytes::new()));
+        .map(|path| match path {
+            // The tree may have the history from before an export.
+            paths::HIGHWATER_ROOT => create(path.to_owned(), NO_LOG_END),
+            _ => create(path.to_owned(), Bytes::new()),
+        });
     let brokers = plan.brokers().into_iter().filter_map(|broker| {
         let path = paths::broker(broker);
         let registration = registrations::kafka_placeholder(broker);

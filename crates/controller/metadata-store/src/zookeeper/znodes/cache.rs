@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use bytes::Bytes;
 use environment::Stat;
-use metadata::{Config, ConfigResource};
+use metadata::{Config, ConfigResource, Image, Position};
 
 use super::{content, paths};
 
@@ -50,7 +50,7 @@ pub(crate) fn read_scope(path: &str) -> ReadScope {
         ["latest_producer_id_block" | "highwater"]
         | [
             "highwater",
-            "commit" | "features" | "producer_ids" | "has_defaults" | "migration",
+            "commit" | "features" | "producer_ids" | "has_defaults",
         ] => ReadScope::Data,
         ["highwater", "brokers" | "controllers" | "security", _] => ReadScope::Data,
         ["highwater", "config" | "topics", _, _] => ReadScope::Data,
@@ -78,6 +78,15 @@ pub(super) fn children<'a>(
 pub(super) fn config(cache: &ZnodeCache, resource: &ConfigResource) -> Option<Config> {
     let (data, _) = cache.get(&paths::config(resource)?)?;
     content::read_config(data).ok()
+}
+
+/// Returns an image that has only the settings with the metadata's history.
+pub(super) fn history(cache: &ZnodeCache) -> Option<Image> {
+    let resource = ConfigResource::internal();
+    let settings = config(cache, &resource)?;
+    let records =
+        (settings.iter()).map(|(key, value)| resource.record(key, Some(value.to_string())));
+    Image::from_snapshot(Position::default(), records).ok()
 }
 
 pub(super) fn has_topic(cache: &ZnodeCache, name: &str) -> bool {

@@ -157,9 +157,9 @@ fn unlimited_retention(resource: &ConfigResource) -> Vec<Record> {
     };
     tracing::error!(
         path = paths::config(resource),
-        "a znode with settings is missing or empty, so {prefix}retention.ms and \
-         {prefix}retention.bytes are now unlimited: set them and the others again with \
-         `highwater config set`, and then run `highwater cluster accept-history`"
+        "a znode with settings is missing, empty or that of another topic, so \
+         {prefix}retention.ms and {prefix}retention.bytes are now unlimited: set them and the \
+         others again with `highwater config set`, and then run `highwater cluster accept-history`"
     );
     let keys = ["retention.ms", "retention.bytes"].map(|name| format!("{prefix}{name}"));
     Vec::from_iter(keys.map(|key| resource.record(&key, Some("-1".to_owned()))))

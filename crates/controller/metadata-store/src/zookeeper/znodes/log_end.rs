@@ -11,12 +11,17 @@ use metadata::Position;
 use serde_json::{Value, json};
 use types::{ControllerEpoch, Offset, PartitionIndex};
 
-use super::content::{integer_field, json_bytes, parse_versioned, read_commit, read_state};
+use super::cache::history;
+use super::content::{
+    integer_field, json_bytes, parse_object, parse_versioned, read_commit, read_state,
+};
 use super::{ZnodeCache, paths};
 
 /// Maximum size of the list of partitions, so that it fits into any write.
 const LIST_BYTES_MAX: usize = 32 << 10;
 const WILDCARD: &str = "*";
+/// The data of `/highwater` after an import or a migration has replaced the metadata.
+pub(crate) const NO_LOG_END: Bytes = Bytes::from_static(br#"{"version":1}"#);
 
 /// The partitions whose znodes another program has written, each as `TOPIC/PARTITION`, and
 /// the topics whose own znode it has written.
@@ -118,14 +123,33 @@ impl LogEnd {
         (!self.is_obsolete).then(|| json_bytes(&json))
     }
 
-    /// Returns `None` if the content is invalid, or empty as earlier releases leave it. Also
-    /// returns `None` if a quorum of an earlier release has rewritten the tree since.
+    /// Returns the log end that stands in for a lost one. Every znode was written after it.
+    fn lost(reader: ControllerEpoch) -> Self {
+        Self {
+            position: Position {
+                epoch: ControllerEpoch(reader.0 - 1),
+                offset: Offset(i64::MAX),
+            },
+            zxid: 0,
+            topic_count: 0,
+            replaced: BTreeSet::new(),
+            has_foreign_settings: false,
+            is_obsolete: false,
+            reader,
+        }
+    }
+
+    /// Returns `None` for [`NO_LOG_END`], and if only earlier releases have committed.
     pub(crate) fn read(cache: &ZnodeCache, reader: ControllerEpoch) -> Option<Self> {
         let (data, stat) = cache.get(paths::HIGHWATER_ROOT)?;
+        if parse_object(data).is_err() {
+            // A controller stores a log end together with its term.
+            return history(cache)?.stamp().map(|_| Self::lost(reader));
+        }
         let mut object = parse_versioned(data, 1).ok()?;
         let replaced = object.remove("replaced_partitions");
         let replaced = replaced.and_then(|it| serde_json::from_value(it).ok());
-        // A controller creates it empty, so version 0 shows that the whole tree is a copy.
+        // A commit has replaced it, so version 0 shows that the whole tree is a copy.
         let zxid = match stat.version {
             0 => 0,
             _ => (stat.modified_zxid).min(integer_field(&object, "zxid").unwrap_or(i64::MAX)),
@@ -134,13 +158,8 @@ impl LogEnd {
         let current_count = cache
             .get(paths::COMMIT)
             .and_then(|(data, stat)| Some(count_commits(stat.version, read_commit(data).ok()??.0)));
-        let later_commits = (current_count.zip(integer_field(&object, "commit_count").ok()))
-            .map_or(0, |(current, stored)| current.saturating_sub(stored));
-        // A migration raises the epoch without an election, which lowers the count.
-        let is_later = |(_, it): &(_, Stat)| it.modified_zxid > zxid && zxid > 0;
-        if later_commits < 0 && cache.get(paths::MIGRATION).is_some_and(is_later) {
-            return None;
-        }
+        let has_later_commit =
+            integer_field(&object, "commit_count").is_ok_and(|it| Some(it) < current_count);
         Some(Self {
             position: Position {
                 epoch,
@@ -150,7 +169,7 @@ impl LogEnd {
             topic_count: integer_field(&object, "topic_count").unwrap_or(0),
             replaced: replaced.unwrap_or_default(),
             has_foreign_settings: object.contains_key("foreign_settings"),
-            is_obsolete: epoch.next() < reader && later_commits > 0,
+            is_obsolete: epoch.next() < reader && has_later_commit,
             reader,
         })
     }
@@ -202,7 +221,6 @@ impl LogEnd {
 
 #[cfg(test)]
 mod tests {
-    use super::super::content::encode_commit;
     use super::*;
 
     /// Returns whether partition 0 of `topic` is replaced, if it was written with the log end.
@@ -233,32 +251,6 @@ mod tests {
             let cache = [(paths::HIGHWATER_ROOT.into(), (data, Stat::default()))].into();
             let end = LogEnd::read(&cache, ControllerEpoch(1)).expect("valid");
             assert_eq!(end.lists_topic("other"), expected[1]);
-        }
-    }
-
-    #[test]
-    fn log_end_is_void_after_migration_that_an_earlier_release_has_rolled_back() {
-        // The last commit had the zxid 7, and made version 10 in epoch 1.
-        for (epoch, migration_zxid, is_valid) in [(4, 9, false), (4, 5, true), (2, 9, true)] {
-            let stat = |modified_zxid, version| Stat {
-                modified_zxid,
-                version,
-                ..Stat::default()
-            };
-            let epoch = ControllerEpoch(epoch);
-            let data = LogEnd::encode(Position::default(), 9, 0, &Default::default(), false);
-            let cache = ZnodeCache::from([
-                (paths::HIGHWATER_ROOT.into(), (data, stat(7, 1))),
-                (
-                    paths::COMMIT.into(),
-                    (encode_commit(epoch, 0), stat(10, 11)),
-                ),
-                (
-                    paths::MIGRATION.into(),
-                    (Bytes::new(), stat(migration_zxid, 1)),
-                ),
-            ]);
-            assert_eq!(LogEnd::read(&cache, epoch).is_some(), is_valid);
         }
     }
 

@@ -107,8 +107,8 @@ pub fn secure_access(chroot: &str) -> AclPolicy {
 
 /// Paths that every node watches, besides the shared ones.
 pub(crate) const WATCHED_PATHS: [&str; 4] = [TOPICS, PRODUCER_IDS, HIGHWATER_ROOT, CONFIG_CHANGES];
-/// Paths whose changes a standby does not cache, mainly because every commit changes them.
-pub(crate) const READ_AFTER_ELECTION: [&str; 3] = [HIGHWATER_ROOT, COMMIT, MIGRATION];
+/// Paths that change with every commit, and are therefore read only after an election.
+pub(crate) const WRITTEN_BY_COMMITS: [&str; 2] = [HIGHWATER_ROOT, COMMIT];
 /// Paths of ACLs, users and quotas.
 pub(crate) const SECURITY_PATHS: [&str; 5] = [
     ACLS,
@@ -141,7 +141,6 @@ pub(crate) fn metadata_roots() -> impl Iterator<Item = &'static str> {
         FEATURES,
         NEXT_PRODUCER_ID,
         HAS_DEFAULTS,
-        MIGRATION,
         TOPIC_EXTRAS,
         SECURITY,
     ];

@@ -4,13 +4,13 @@ use std::collections::BTreeSet;
 
 use metadata::records::{FeatureLevelRecord, PartitionRecord, ProducerIdsRecord, TopicRecord};
 use metadata::{
-    ConfigResource, ConfigResourceType, Image, METADATA_VERSION, MetadataVersion, Position, Record,
+    ConfigResource, ConfigResourceType, METADATA_VERSION, MetadataVersion, Record,
     SecurityAndQuotas, UNASSIGNED_DIRECTORY,
 };
 use settings::RestoreSource;
 use types::{BrokerId, ControllerEpoch, LeaderEpoch, PartitionIndex, TopicId};
 
-use super::cache::{ZnodeCache, children, config, has_topic};
+use super::cache::{ZnodeCache, children, config, has_topic, history};
 use super::content::{self, Assignment, Assignments, MalformedZnode, PartitionExtras, with_path};
 use super::damage::Damage;
 use super::log_end::LogEnd;
@@ -56,7 +56,7 @@ pub(crate) fn read_tree_lenient(
         cache,
         epoch,
         log_end: LogEnd::read(cache, epoch),
-        first_epoch: highest_skipped_epoch(cache).unwrap_or_default(),
+        first_epoch: history(cache).map_or(LeaderEpoch(0), |it| it.highest_skipped_epoch()),
         unfenced_brokers: BTreeSet::new(),
         records: Vec::new(),
         damage: Damage::default(),
@@ -98,15 +98,6 @@ pub(crate) fn read_tree_lenient(
     }
     let (records, damage) = (reader.records, reader.damage);
     (TreeContent { records, damage }, reader.malformed)
-}
-
-fn highest_skipped_epoch(cache: &ZnodeCache) -> Option<LeaderEpoch> {
-    let resource = ConfigResource::internal();
-    let history = config(cache, &resource)?;
-    let records =
-        (history.iter()).map(|(key, value)| resource.record(key, Some(value.to_string())));
-    let image = Image::from_snapshot(Position::default(), records).ok()?;
-    Some(image.highest_skipped_epoch())
 }
 
 /// Accumulates records and errors while the cached znodes are read.
@@ -217,8 +208,13 @@ impl TreeReader<'_> {
                 self.records.push(record.into());
             }
         }
-        if extras_match_topic || self.damage.has_replaced_partition(topic_id) {
-            self.expect_config(&paths::topic_config(name), ConfigResource::topic(name));
+        let (config_path, resource) = (paths::topic_config(name), ConfigResource::topic(name));
+        let is_replaced = self.damage.has_replaced_partition(topic_id);
+        if is_replaced && ids_match == Some(false) && !self.is_foreign(&config_path) {
+            // These are the settings of the topic that had the name in the meantime.
+            self.damage.lost_configs.push(resource);
+        } else if extras_match_topic || is_replaced {
+            self.expect_config(&config_path, resource);
         }
         Ok(())
     }

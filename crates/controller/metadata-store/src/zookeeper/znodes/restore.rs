@@ -10,6 +10,7 @@ use metadata::{Delta, Image, Record};
 use types::ControllerEpoch;
 
 use super::super::TOPIC_BYTES_MAX;
+use super::log_end::NO_LOG_END;
 use super::shared::SharedZnodes;
 use super::{
     ExistingPaths, ImageChange, ReadScope, ZnodeCache, content, paths, plan_writes, read_scope,
@@ -65,7 +66,7 @@ impl TargetTree {
             }
         }
         // The old zxid would make the next controller take these writes for another program's.
-        tree.insert(paths::HIGHWATER_ROOT.to_owned(), Bytes::new());
+        tree.insert(paths::HIGHWATER_ROOT.to_owned(), NO_LOG_END);
         let versions = image.topics().iter().flat_map(|topic| {
             let partitions = topic.partitions.iter();
             partitions.map(|(index, partition)| {
@@ -105,10 +106,7 @@ impl TargetTree {
 /// Returns whether a znode stays even if the image has nothing to store in it.
 fn is_kept(path: &str) -> bool {
     let is_acl_parent = path.starts_with(paths::ACLS) && read_scope(path) == ReadScope::Children;
-    is_acl_parent
-        || path == paths::MIGRATION
-        || paths::INITIAL_ZNODES.contains(&path)
-        || path.starts_with(paths::CONTROLLERS)
+    is_acl_parent || paths::INITIAL_ZNODES.contains(&path) || path.starts_with(paths::CONTROLLERS)
 }
 
 /// Gives a partition's `state` znode its data and the version `target`.
