@@ -286,7 +286,7 @@ impl SimZookeeper {
     /// Replaces the ensemble with an empty one, whose zxids start over. No client may be connected.
     pub fn reinstall(&mut self) {
         assert!(self.sessions.is_empty(), "a session is open");
-        *self = Self::new(self.settings.clone());
+        *self = Self::new(self.settings);
     }
 
     /// Returns a znode from the leader's tree.
