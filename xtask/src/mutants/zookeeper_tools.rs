@@ -203,8 +203,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
                 name: "tools: a later commit hides restored settings",
                 edits: &[edit(
                     "controller/metadata-store/src/zookeeper/znodes/log_end.rs",
-                    "if has_foreign_settings {",
-                    "if !MUTATED && has_foreign_settings {",
+                    "if self.has_foreign_settings {",
+                    "if !MUTATED && self.has_foreign_settings {",
                 )],
             },
             Mutant {
@@ -280,8 +280,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
                 name: "tools: a later commit hides a restored state",
                 edits: &[edit(
                     "controller/metadata-store/src/zookeeper/znodes/log_end.rs",
-                    "if !replaced.is_empty()",
-                    "if !MUTATED && !replaced.is_empty()",
+                    "if !self.replaced.is_empty()",
+                    "if !MUTATED && !self.replaced.is_empty()",
                 )],
             },
             Mutant {
@@ -312,8 +312,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
                 name: "tools: the state of an earlier release is distrusted",
                 edits: &[edit(
                     "controller/metadata-store/src/zookeeper/znodes/log_end.rs",
-                    "self.position.epoch < writer",
-                    "!MUTATED && self.position.epoch < writer",
+                    "it.epoch < writer",
+                    "!MUTATED && it.epoch < writer",
                 )],
             },
             Mutant {
@@ -410,8 +410,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
                 name: "tools: corrections pass for the commits of an earlier release",
                 edits: &[edit(
                     "controller/metadata-store/src/zookeeper/znodes/log_end.rs",
-                    "(!self.is_obsolete).then",
-                    "(!MUTATED && !self.is_obsolete).then",
+                    "self.current_summary()?",
+                    "self.current_summary().filter(|_| !MUTATED)?",
                 )],
             },
             Mutant {
@@ -447,11 +447,19 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
                 )],
             },
             Mutant {
+                name: "tools: restored settings fence producers",
+                edits: &[edit(
+                    "controller/metadata-store/src/zookeeper/znodes/damage.rs",
+                    "let may_lack_partitions =",
+                    "let may_lack_partitions = MUTATED ||",
+                )],
+            },
+            Mutant {
                 name: "tools: a removed topic goes unnoticed",
                 edits: &[edit(
                     "controller/metadata-store/src/zookeeper/znodes/log_end.rs",
-                    "json!(topic_count)",
-                    "json!(if MUTATED { 0 } else { topic_count })",
+                    "json!(self.topic_count)",
+                    "json!(if MUTATED { 0 } else { self.topic_count })",
                 )],
             },
             Mutant {
@@ -481,9 +489,9 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             Mutant {
                 name: "tools: a later commit hides a restored topic znode",
                 edits: &[edit(
-                    "controller/metadata-store/src/zookeeper/znodes/log_end.rs",
-                    "self.lists(topic)",
-                    "!MUTATED && self.lists(topic)",
+                    "controller/metadata-store/src/zookeeper/znodes/read.rs",
+                    "it.lists(topic)",
+                    "!MUTATED && it.lists(topic)",
                 )],
             },
             Mutant {
@@ -498,8 +506,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
                 name: "tools: an empty log end hides a restore",
                 edits: &[edit(
                     "controller/metadata-store/src/zookeeper/znodes/log_end.rs",
-                    "parse_object(data).is_err()",
-                    "!MUTATED && parse_object(data).is_err()",
+                    "history(cache)?.stamp()",
+                    "history(cache)?.stamp().filter(|_| !MUTATED)",
                 )],
             },
             Mutant {

@@ -51,6 +51,10 @@ pub(crate) fn setups() -> impl Iterator<Item = Setup> {
     })
 }
 
+pub(crate) fn zookeeper_setups() -> impl Iterator<Item = Setup> {
+    setups().filter(|it| matches!(it.layout, Layout::Zookeeper(_)))
+}
+
 /// Selects `metadata.version` 3.6-IV2 for a new quorum.
 fn format_with_old_version(fixture: &Fixture) {
     let level = Record::from(FeatureLevelRecord {

@@ -1,13 +1,12 @@
 //! The znodes are copied to another ensemble, whose zxids are lower than the broker epochs.
 
-use scenarios::{Fixture, Layout, TOPIC, broker_id};
+use scenarios::{Fixture, TOPIC, broker_id};
 
-use crate::ledger::{assert_recovers_with, recover, setups, start_ledger, write};
+use crate::ledger::{assert_recovers_with, recover, start_ledger, write, zookeeper_setups};
 use crate::restores::back_up;
 
 fn start() -> Fixture {
-    let setup = setups().find(|it| matches!(it.layout, Layout::Zookeeper(_)));
-    start_ledger(1, setup.expect("a setup"), "")
+    start_ledger(1, zookeeper_setups().next().expect("a setup"), "")
 }
 
 fn move_ensemble(fixture: &mut Fixture) {
@@ -36,6 +35,7 @@ fn broker_epochs_keep_rising() {
 fn older_disk_from_before_the_copy_is_reported() {
     let fixture = &mut start();
     fixture.reassign(TOPIC, &[2]);
+    // This restart raises the epoch in the backup above the zxids of the new ensemble.
     back_up(fixture, 1);
     let backup = back_up(fixture, 1);
     move_ensemble(fixture);

@@ -10,7 +10,7 @@ use scenarios::{
 
 use crate::ledger::{
     OLD_METADATA, REPLICAS, Setup, assert_recovers_with, elect_uncleanly, leader, read_all,
-    recover, setups, start_ledger, try_write, write,
+    recover, setups, start_ledger, try_write, write, zookeeper_setups,
 };
 use crate::volumes::{copy_log, move_log, restart_all_with, start_on, use_directories};
 
@@ -63,11 +63,7 @@ fn read_znodes(fixture: &mut Fixture) -> ZnodeTree {
 
 /// Returns a stopped cluster that was exported to Kafka and imported again.
 fn imported() -> Fixture {
-    let mut fixture = start(
-        setups()
-            .find(|it| matches!(it.layout, Layout::Zookeeper(_)))
-            .expect("both stores"),
-    );
+    let mut fixture = start(zookeeper_setups().next().expect("a setup"));
     stop_replicas(&mut fixture);
     fixture.stop_node(0);
     fixture.run_for_secs(30);

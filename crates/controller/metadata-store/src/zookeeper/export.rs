@@ -128,6 +128,7 @@ mod tests {
     use types::{BrokerId, PartitionIndex};
 
     use super::super::import::tests::{kafka_tree, put_znode};
+    use super::super::znodes::log_end::LogEnd;
     use super::*;
 
     const STATE: &str = "/brokers/topics/orders/partitions/0/state";
@@ -190,6 +191,28 @@ mod tests {
         let state = content::read_state(&tree[STATE].0).expect("a state");
         assert_eq!(state.in_sync, [BrokerId(2), BrokerId(1)]);
         assert!(tree.keys().all(|path| !path.starts_with("/highwater")));
+    }
+
+    #[test]
+    fn import_after_export_finds_no_lost_log_end() {
+        let mut tree = stopped_cluster(&[1]);
+        let id = "AAAAAAAAAAAAAAAAAAAACA";
+        let history = format!(
+            r#"{{"version":1,"config":{{"highwater.history.origin":"{id}",
+                "highwater.history.term.0000000000":"{id} {id} 1 0"}}}}"#
+        );
+        put_znode(&mut tree, "/config/brokers/-1", &history);
+        for write in plan_export(&tree).expect("no blockers").writes.concat() {
+            apply(&mut tree, &write);
+        }
+        let plan = plan_import(&tree).expect("no blockers");
+        for write in plan.writes.concat() {
+            apply(&mut tree, &write);
+        }
+        let epoch = plan.controller_epoch.next();
+        assert!(LogEnd::read(&tree, epoch).is_none());
+        put_znode(&mut tree, paths::HIGHWATER_ROOT, "");
+        assert!(LogEnd::read(&tree, epoch).is_some());
     }
 
     #[test]

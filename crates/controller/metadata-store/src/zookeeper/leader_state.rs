@@ -17,12 +17,14 @@ use super::loading::{LoadedTree, ServedMetadata, split_cleanup};
 use super::notifications::OldNotifications;
 use super::partition_writes::PartitionWrites;
 use super::served_log::ServedLog;
-use super::znodes::log_end::{LogEnd, count_commits};
+use super::znodes::log_end::{CommitSummary, LogEnd, count_commits};
 use super::znodes::shared::{
     AclIdGenerator, SharedZnode, SharedZnodes, is_request, is_shared, reconcile_znode,
     rejection_reason,
 };
-use super::znodes::{ExistingPaths, WritePlan, ZnodeCache, content, paths, topic_cleanup};
+use super::znodes::{
+    ExistingPaths, ReadContext, WritePlan, ZnodeCache, content, paths, topic_cleanup,
+};
 use crate::{Effects, StoreEvent, Ticket};
 
 /// Maximum size of a topic's assignment znode. The limit leaves room for the rest of a write that
@@ -146,23 +148,23 @@ impl LeaderState {
             epoch: term.epoch,
             offset: Offset(start.0 - 1),
         };
-        let previous_log_end = LogEnd::read(cache, term.epoch);
-        let log_end = previous_log_end.as_ref().map(|it| it.position);
-        let served = last_served.and_then(|it| it.image_if_current(term.epoch, log_end));
+        let context = ReadContext::new(cache, term.epoch);
+        let log_end = context.log_end.as_ref().and_then(LogEnd::position);
+        let served = last_served.and_then(|it| it.image_if_current(term.epoch, log_end?));
         let LoadedTree {
             image,
             records,
             existing_paths,
             writes,
-        } = LoadedTree::new(cache, served, position, now.wall)?;
+        } = LoadedTree::new(cache, &context, served, position, now.wall)?;
         let state = Self {
-            shared: SharedZnodes::from_cache(cache),
+            shared: context.shared,
             acl_ids: AclIdGenerator::resume(term.epoch, &image),
             external_changes: BTreeMap::new(),
             requests: ExternalRequests::find(cache, now.instant),
             old_notifications: OldNotifications::new(now.instant),
             log: ServedLog::new(start, term.epoch, now.wall, &records),
-            previous_log_end,
+            previous_log_end: context.log_end,
             served: ServedMetadata {
                 image: image.clone(),
                 log_end,
@@ -437,8 +439,9 @@ impl LeaderState {
 
     /// Returns the log end after the write that is being planned, and the data that stores it.
     ///
-    /// A new controller keeps the previous log end, which shows its successor what remains to be
-    /// corrected, until it commits records or must name partitions after its corrections.
+    /// A new log end makes all earlier writes look like the controller's own. A new controller
+    /// therefore keeps the previous one until its corrections are written. It stores its own with
+    /// its first records, or sooner if it must list replaced partitions.
     fn next_log_end(&self, has_records: bool) -> (Option<Position>, Option<Bytes>) {
         let before = self.in_flight.back().map_or(&self.served, |it| &it.after);
         let has_own = before.log_end.is_some_and(|it| it.epoch == self.term.epoch);
@@ -449,14 +452,16 @@ impl LeaderState {
             let previous = self.previous_log_end.as_ref();
             return (before.log_end, previous.and_then(|it| it.renew(count)));
         }
-        let end = Position {
-            epoch: self.term.epoch,
-            offset: self.next_send_offset,
+        let summary = CommitSummary {
+            position: Position {
+                epoch: self.term.epoch,
+                offset: self.next_send_offset,
+            },
+            topic_count: self.image.topics().len(),
+            replaced: replaced.names().clone(),
+            has_foreign_settings: self.requests.has_unannounced_changes(),
         };
-        let has_foreign_settings = self.requests.has_unannounced_changes();
-        let topics = self.image.topics().len();
-        let data = LogEnd::encode(end, count, topics, replaced, has_foreign_settings);
-        (Some(end), Some(data))
+        (Some(summary.position), Some(summary.encode(count)))
     }
 
     /// Records that `count` more records of the oldest commit are committed, ending at

@@ -1,5 +1,6 @@
 //! Derives the image with which a controller starts, and its first writes, from the cached znodes.
 
+use std::borrow::Cow;
 use std::collections::BTreeSet;
 
 use environment::Write;
@@ -10,8 +11,9 @@ use super::chunks::{Chunk, PlanningState};
 use super::znodes::rewrite::Rewrite;
 use super::znodes::shared::{SharedZnodes, is_shared};
 use super::znodes::{
-    ExistingPaths, ReadScope, WritePlan, ZnodeCache, is_deleted, migrate_legacy_security_znodes,
-    missing_partitions, paths, read_scope, read_tree, topic_cleanup,
+    ExistingPaths, ReadContext, ReadScope, WritePlan, ZnodeCache, is_deleted,
+    migrate_legacy_security_znodes, missing_partitions, paths, read_scope, read_tree,
+    topic_cleanup,
 };
 
 /// Maximum number of deletions per write when a deleted topic is cleaned up.
@@ -31,9 +33,9 @@ impl ServedMetadata {
     pub(super) fn image_if_current(
         &self,
         epoch: ControllerEpoch,
-        log_end: Option<Position>,
+        log_end: Position,
     ) -> Option<&Image> {
-        (self.image.position().epoch.next() == epoch && self.log_end == log_end)
+        (self.image.position().epoch.next() == epoch && self.log_end == Some(log_end))
             .then_some(&self.image)
     }
 }
@@ -52,18 +54,19 @@ impl LoadedTree {
     /// `served` is the last image of the previous controller, if known.
     pub(super) fn new(
         cache: &ZnodeCache,
+        context: &ReadContext,
         served: Option<&Image>,
         position: Position,
         now: Timestamp,
     ) -> Result<Self, String> {
-        let rewrite = Rewrite::plan(cache, served, position.epoch);
+        let rewrite = Rewrite::plan(cache, context, served);
         let cache = &*rewrite.cache;
-        let mut tree = read_tree(cache, position.epoch).map_err(|error| error.to_string())?;
+        let mut tree = read_tree(cache, context).map_err(|error| error.to_string())?;
         if let Some(served) = served {
             tree.damage.forget_topics_of(served);
         }
         let image = build_image(position, &tree.records)?;
-        let unfinished = unfinished_writes(cache, &image);
+        let unfinished = unfinished_writes(cache, &image, &context.shared);
         let mut loaded = Self {
             writes: Vec::new(),
             existing_paths: existing_paths(cache),
@@ -72,9 +75,11 @@ impl LoadedTree {
         };
         let assignments = tree.damage.assignment_writes(&loaded.image);
         let corrections = (tree.damage).corrections(&rewrite.partitions, &loaded.image, now);
-        let mut shared = SharedZnodes::from_cache(cache);
+        let mut shared = Cow::Borrowed(&context.shared);
         loaded.correct(&corrections.settings, &mut shared)?;
-        unfinished.iter().for_each(|it| shared.apply(&it.shared));
+        for plan in &unfinished {
+            shared.to_mut().apply(&plan.shared);
+        }
         loaded.writes.extend(unfinished);
         loaded.correct(&corrections.states, &mut shared)?;
         loaded.writes.extend(assignments);
@@ -90,7 +95,7 @@ impl LoadedTree {
     fn correct(
         &mut self,
         corrections: &[Vec<Record>],
-        shared: &mut SharedZnodes,
+        shared: &mut Cow<'_, SharedZnodes>,
     ) -> Result<(), String> {
         for part in corrections.chunks(CORRECTIONS_PER_WRITE_MAX) {
             let position = self.image.position();
@@ -109,7 +114,7 @@ impl LoadedTree {
             })?;
             self.image = image;
             self.existing_paths.extend(plan.created.iter().cloned());
-            shared.apply(&plan.shared);
+            shared.to_mut().apply(&plan.shared);
             self.writes.push(plan);
         }
         Ok(())
@@ -131,7 +136,7 @@ fn existing_paths(cache: &ZnodeCache) -> ExistingPaths {
 }
 
 /// Plans the writes that complete the work of earlier controllers.
-fn unfinished_writes(cache: &ZnodeCache, image: &Image) -> Vec<WritePlan> {
+fn unfinished_writes(cache: &ZnodeCache, image: &Image, shared: &SharedZnodes) -> Vec<WritePlan> {
     let mut writes = Vec::from_iter(deleted_parents(cache));
     let marked = (cache.keys()).filter_map(|path| paths::below(path, paths::DELETIONS));
     let mut all = None;
@@ -141,7 +146,6 @@ fn unfinished_writes(cache: &ZnodeCache, image: &Image) -> Vec<WritePlan> {
     }
     let missing = missing_partitions(image, cache, image.position().epoch);
     writes.extend(missing.into_iter().map(WritePlan::from));
-    let shared = SharedZnodes::from_cache(cache);
     writes.extend(migrate_legacy_security_znodes(cache, image, shared));
     writes
 }

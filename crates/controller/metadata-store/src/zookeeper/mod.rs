@@ -388,7 +388,7 @@ impl Store for Zookeeper {
 
     fn previous_log_end(&self) -> Option<Position> {
         match &self.role {
-            Role::Active(active) => active.previous_log_end.as_ref().map(|it| it.position),
+            Role::Active(active) => active.previous_log_end.as_ref()?.position(),
             _ => None,
         }
     }

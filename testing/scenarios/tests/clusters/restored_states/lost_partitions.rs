@@ -100,6 +100,19 @@ fn transaction_cannot_commit_after_a_partition_may_have_been_lost() {
 }
 
 #[test]
+fn transaction_commits_after_a_rollback_of_only_settings() {
+    let setup = zookeeper_setups().next().unwrap();
+    let fixture = &mut start_ledger(1, setup, "transaction.state.log.min.isr=1\n");
+    fixture.create_assigned_topic("__transaction_state", &[&[2]], &[]);
+    let producer = begin(fixture, TOPIC);
+    delete(fixture, &format!("/config/topics/{TOPIC}"));
+    restart_controller(fixture);
+    fixture.run_for_secs(20);
+    assert!(has_unaccepted_rollback(fixture));
+    assert_eq!(commit(fixture, TOPIC, producer), 0);
+}
+
+#[test]
 fn running_brokers_keep_the_logs_of_a_removed_topic() {
     let setup = zookeeper_setups().next().unwrap();
     let fixture = &mut start_ledger(1, setup, PROMPT_DELETION);

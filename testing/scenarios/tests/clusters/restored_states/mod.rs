@@ -5,21 +5,17 @@ mod lost_partitions;
 mod new_controller;
 
 use environment_sim::Crash;
-use scenarios::{Fixture, Layout, TOPIC, broker_id, seeds};
+use scenarios::{Fixture, TOPIC, broker_id, seeds};
 
 use crate::ledger::{
     REPLICAS, Setup, add_partition, assert_recovers_with, has_unaccepted_rollback, leader, recover,
-    set_aside, setups, start_ledger, stored, try_write, write,
+    set_aside, start_ledger, stored, try_write, write, zookeeper_setups,
 };
 use crate::znodes::{delete, elect_again, put, read, restart_controller};
 
 const BOTH_ROOTS: [&str; 2] = ["/brokers/topics", "/highwater/topics"];
 
 type Backup = Vec<(String, String)>;
-
-fn zookeeper_setups() -> impl Iterator<Item = Setup> {
-    setups().filter(|it| matches!(it.layout, Layout::Zookeeper(_)))
-}
 
 fn start(seed: u64, setup: Setup) -> Fixture {
     start_ledger(

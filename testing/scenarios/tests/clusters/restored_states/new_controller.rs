@@ -16,7 +16,7 @@ fn imitate_term(fixture: &mut Fixture, epoch: i32, commits: usize) {
 }
 
 /// Runs until `is_written`, in steps that are shorter than a round trip to ZooKeeper.
-fn stop_after_write(fixture: &mut Fixture, is_written: impl Fn(&Fixture) -> bool) {
+fn run_until(fixture: &mut Fixture, is_written: impl Fn(&Fixture) -> bool) {
     for _ in 0..10_000_000 {
         if is_written(fixture) {
             return;
@@ -262,7 +262,7 @@ fn controller_that_fails_during_its_corrections_hides_no_restore() {
         delete(fixture, &format!("/config/topics/{TOPIC}"));
         put(fixture, &topic_path(), &backup);
         fixture.start_node(0);
-        stop_after_write(fixture, |it| read(it, &state_path()).is_some());
+        run_until(fixture, |it| read(it, &state_path()).is_some());
         fixture.cluster.crash(0, Crash::Machine);
         recover(fixture);
         assert!(has_unaccepted_rollback(fixture));
@@ -283,13 +283,13 @@ fn controller_that_fails_during_its_cleanup_hides_no_restore() {
             put(fixture, &topic_path(), &backup);
         }
         fixture.start_node(0);
-        stop_after_write(fixture, |it| read(it, &markers[0]).is_none());
+        run_until(fixture, |it| read(it, &markers[0]).is_none());
         // The restore is still under way.
         if is_restored_before {
             let path = "/brokers/topics/other";
             put(fixture, path, &read(fixture, path).unwrap());
         }
-        stop_after_write(fixture, |it| read(it, &markers[50]).is_none());
+        run_until(fixture, |it| read(it, &markers[50]).is_none());
         fixture.cluster.crash(0, Crash::Machine);
         fixture.run_for_secs(30);
         if !is_restored_before {

@@ -17,7 +17,7 @@ use types::{BrokerId, ControllerEpoch, Offset, Uuid};
 use super::znodes::content::MalformedZnode;
 use super::znodes::log_end::NO_LOG_END;
 use super::znodes::migration::Migration;
-use super::znodes::{ZnodeCache, content, paths, read_tree_lenient, registrations};
+use super::znodes::{ReadContext, ZnodeCache, content, paths, read_tree_lenient, registrations};
 
 /// Znodes keyed by their path relative to the chroot.
 pub type ZnodeTree = BTreeMap<String, (Bytes, Stat)>;
@@ -122,7 +122,7 @@ pub fn plan_import(tree: &ZnodeTree) -> Result<ImportPlan, Vec<ImportBlocker>> {
     for topic in &pending_deletions {
         cache.entry(paths::deletion(topic)).or_default().0 = content::COMMITTED_DELETION;
     }
-    let (content, malformed) = read_tree_lenient(&cache, epoch);
+    let (content, malformed) = read_tree_lenient(&cache, &ReadContext::new(&cache, epoch));
     blockers.extend(malformed.into_iter().map(ImportBlocker::from));
     let position = Position {
         epoch,
@@ -362,7 +362,8 @@ fn import_writes(tree: &ZnodeTree, plan: &ImportPlan) -> Vec<Vec<Write>> {
         .into_iter()
         .filter(|path| *path != paths::COMMIT && !tree.contains_key(*path))
         .map(|path| match path {
-            // The tree may have the history from before an export.
+            // An export leaves the history in the settings, beside which an empty znode would count
+            // as a lost log end.
             paths::HIGHWATER_ROOT => create(path.to_owned(), NO_LOG_END),
             _ => create(path.to_owned(), Bytes::new()),
         });

@@ -8,7 +8,7 @@ use types::{BrokerId, ControllerEpoch};
 
 use super::super::import::{ZnodeTree, child_names};
 use super::super::znodes::migration::{Migration, MigrationPhase as Phase, QuorumOffer};
-use super::super::znodes::{content, paths, read_tree_lenient};
+use super::super::znodes::{ReadContext, content, paths, read_tree_lenient};
 use super::copy;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -177,7 +177,8 @@ fn check_readiness(
         }
     }
     // The cluster is running, so the znodes of a topic may have been read during a change.
-    let records = read_tree_lenient(tree, ControllerEpoch(i32::MAX)).0.records;
+    let context = ReadContext::new(tree, ControllerEpoch(i32::MAX));
+    let records = read_tree_lenient(tree, &context).0.records;
     let summary = summarize(&records);
     blockers.extend(copy::check_passwords(records).err());
     match blockers.is_empty() {

@@ -10,7 +10,7 @@ use metadata::{
 use types::{ControllerEpoch, Timestamp, Uuid};
 
 use super::super::loading::LoadedTree;
-use super::super::znodes::ZnodeCache;
+use super::super::znodes::{ReadContext, ZnodeCache};
 
 const ID_KEY: &str = "highwater.migration.id";
 const RECORDS_PER_BATCH: usize = 5_000;
@@ -42,7 +42,8 @@ pub(super) fn read_image(
         epoch,
         ..Position::default()
     };
-    let image = LoadedTree::new(cache, None, position, now)?.image;
+    let context = ReadContext::new(cache, epoch);
+    let image = LoadedTree::new(cache, &context, None, position, now)?.image;
     match image.features().contains_key(METADATA_VERSION) {
         true => Ok(image),
         false => Err("no Highwater broker has run on this ZooKeeper cluster yet".to_owned()),

@@ -58,11 +58,16 @@ pub(super) fn parse_object(data: &[u8]) -> ParseResult<Map<String, Value>> {
 /// Parses a JSON object whose `version` must be between 1 and `newest`.
 pub(super) fn parse_versioned(data: &[u8], newest: i32) -> ParseResult<Map<String, Value>> {
     let object = parse_object(data)?;
-    let value = field(&object, "version")?;
+    check_version(&object, newest)?;
+    Ok(object)
+}
+
+pub(super) fn check_version(object: &Map<String, Value>, newest: i32) -> ParseResult<()> {
+    let value = field(object, "version")?;
     let text = value.as_str().and_then(|text| text.parse().ok());
     let version = value.as_i64().or(text);
     match version {
-        Some(version) if (1..=i64::from(newest)).contains(&version) => Ok(object),
+        Some(version) if (1..=i64::from(newest)).contains(&version) => Ok(()),
         _ => Err(format!(
             "its \"version\" is {value}, but this release supports only 1 to {newest}"
         )),

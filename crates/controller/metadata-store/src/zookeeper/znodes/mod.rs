@@ -23,7 +23,7 @@ mod write;
 mod tests;
 
 pub(crate) use cache::{ReadScope, ZnodeCache, is_deleted, read_scope};
-pub(crate) use read::{read_tree, read_tree_lenient};
+pub(crate) use read::{ReadContext, read_tree, read_tree_lenient};
 pub(crate) use write::{
     ExistingPaths, ImageChange, WritePlan, migrate_legacy_security_znodes, missing_partitions,
     plan_writes, topic_cleanup,

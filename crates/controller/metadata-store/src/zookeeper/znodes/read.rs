@@ -13,7 +13,7 @@ use types::{BrokerId, ControllerEpoch, LeaderEpoch, PartitionIndex, TopicId};
 use super::cache::{ZnodeCache, children, config, has_topic, history};
 use super::content::{self, Assignment, Assignments, MalformedZnode, PartitionExtras, with_path};
 use super::damage::Damage;
-use super::log_end::LogEnd;
+use super::log_end::{CommitSummary, LogEnd};
 use super::shared::{self, AclIdGenerator, SharedZnodes};
 use super::{paths, registrations};
 
@@ -31,15 +31,34 @@ pub(crate) struct TreeContent {
     pub(crate) damage: Damage,
 }
 
+/// What a controller derives from the cached znodes before it reads the metadata in them.
+#[derive(Debug)]
+pub(crate) struct ReadContext {
+    /// The epoch of that controller.
+    pub(crate) epoch: ControllerEpoch,
+    pub(crate) log_end: Option<LogEnd>,
+    pub(crate) shared: SharedZnodes,
+}
+
+impl ReadContext {
+    pub(crate) fn new(cache: &ZnodeCache, epoch: ControllerEpoch) -> Self {
+        Self {
+            epoch,
+            log_end: LogEnd::read(cache, epoch),
+            shared: SharedZnodes::from_cache(cache),
+        }
+    }
+}
+
 /// Returns the records that rebuild the image from the cached znodes, restricted to what their
-/// `metadata.version` allows. `epoch` is the epoch of the reading controller.
+/// `metadata.version` allows.
 ///
 /// Fails with the first malformed znode.
 pub(crate) fn read_tree(
     cache: &ZnodeCache,
-    epoch: ControllerEpoch,
+    context: &ReadContext,
 ) -> Result<TreeContent, MalformedZnode> {
-    let (TreeContent { records, damage }, malformed) = read_tree_lenient(cache, epoch);
+    let (TreeContent { records, damage }, malformed) = read_tree_lenient(cache, context);
     if let Some(first) = malformed.into_iter().next() {
         return Err(first);
     }
@@ -50,20 +69,19 @@ pub(crate) fn read_tree(
 /// Like [`read_tree`], but skips malformed znodes and returns all of them alongside the content.
 pub(crate) fn read_tree_lenient(
     cache: &ZnodeCache,
-    epoch: ControllerEpoch,
+    context: &ReadContext,
 ) -> (TreeContent, Vec<MalformedZnode>) {
     let mut reader = TreeReader {
         cache,
-        epoch,
-        log_end: LogEnd::read(cache, epoch),
+        epoch: context.epoch,
+        log_end: context.log_end.as_ref(),
         first_epoch: history(cache).map_or(LeaderEpoch(0), |it| it.highest_skipped_epoch()),
         unfenced_brokers: BTreeSet::new(),
         records: Vec::new(),
         damage: Damage::default(),
         malformed: Vec::new(),
     };
-    let log_end = reader.log_end.as_ref();
-    reader.damage.has_foreign_settings = log_end.is_some_and(LogEnd::has_foreign_settings);
+    reader.damage.has_foreign_settings = reader.summary().is_some_and(|it| it.has_foreign_settings);
     let read = reader.read_features();
     reader.ok_or_collect(read);
     for (path, name, (data, _)) in children(cache, paths::BROKERS) {
@@ -89,7 +107,7 @@ pub(crate) fn read_tree_lenient(
     reader.read_configs();
     let read = reader.read_producer_ids();
     reader.ok_or_collect(read);
-    reader.read_shared();
+    reader.read_shared(&context.shared);
     // An earlier release also stored ACLs, users and quotas here. These entries are newer than
     // those in Kafka's znodes.
     for (path, _, (data, _)) in children(cache, paths::SECURITY) {
@@ -104,7 +122,7 @@ pub(crate) fn read_tree_lenient(
 struct TreeReader<'a> {
     cache: &'a ZnodeCache,
     epoch: ControllerEpoch,
-    log_end: Option<LogEnd>,
+    log_end: Option<&'a LogEnd>,
     /// The leader epoch of new partitions.
     first_epoch: LeaderEpoch,
     unfenced_brokers: BTreeSet<BrokerId>,
@@ -114,6 +132,10 @@ struct TreeReader<'a> {
 }
 
 impl TreeReader<'_> {
+    fn summary(&self) -> Option<&CommitSummary> {
+        self.log_end?.current_summary()
+    }
+
     /// Adds a record that contains strings from the znode at `path`.
     fn push(&mut self, path: &str, record: Record) {
         let record = self.ok_or_collect(with_path(path, content::check_encodable(record)));
@@ -176,10 +198,8 @@ impl TreeReader<'_> {
                 self.ok_or_collect(read);
             }
         }
-        self.damage.missing_topics = self
-            .log_end
-            .as_ref()
-            .map_or(0, |it| it.missing_topics(count));
+        let expected = self.summary().map_or(0, |it| it.topic_count);
+        self.damage.missing_topics = expected.saturating_sub(count);
     }
 
     fn read_topic(&mut self, path: &str, name: &str, data: &[u8]) -> Result<(), MalformedZnode> {
@@ -222,9 +242,9 @@ impl TreeReader<'_> {
     /// Returns whether the znode of a topic may be from a backup. `ids_match` compares its topic ID
     /// with the one under `/highwater`, and is `None` if there is none, as for a topic of Kafka's.
     fn is_restored(&self, topic: &str, assignments: &Assignments, ids_match: Option<bool>) -> bool {
-        let Some(end) = &self.log_end else {
+        if self.log_end.is_none() {
             return false;
-        };
+        }
         let is_created = |index: &i32| {
             let paths = [paths::state, paths::partition_extras];
             (paths.iter()).any(|it| self.cache.contains_key(&it(topic, PartitionIndex(*index))))
@@ -235,7 +255,10 @@ impl TreeReader<'_> {
             (None | Some(false), false) => true,
             // A backup cannot have more partitions than its topic.
             (None | Some(true), true) if adds_partition => false,
-            _ => end.lists_topic(topic) || self.is_foreign(&paths::topic(topic)),
+            _ => {
+                self.summary().is_some_and(|it| it.lists(topic))
+                    || self.is_foreign(&paths::topic(topic))
+            }
         }
     }
 
@@ -268,7 +291,7 @@ impl TreeReader<'_> {
     }
 
     fn is_foreign(&self, path: &str) -> bool {
-        let znode = self.log_end.as_ref().zip(self.cache.get(path));
+        let znode = self.log_end.zip(self.cache.get(path));
         znode.is_some_and(|(end, (_, stat))| end.precedes(stat))
     }
 
@@ -329,7 +352,7 @@ impl TreeReader<'_> {
         if let Some(reason) = non_replica_error(&state, &assignment.replicas) {
             return Err(MalformedZnode { path, reason });
         }
-        if let Some(end) = &self.log_end
+        if let Some(end) = self.log_end
             && end.reveals_replacement(self.cache, name, index)
         {
             self.damage.replaced_states.insert((topic_id, index));
@@ -369,10 +392,9 @@ impl TreeReader<'_> {
     }
 
     /// Reads ACLs, users and quotas.
-    fn read_shared(&mut self) {
+    fn read_shared(&mut self, shared: &SharedZnodes) {
         let empty = SecurityAndQuotas::default();
         let mut ids = AclIdGenerator::new(self.epoch);
-        let shared = SharedZnodes::from_cache(self.cache);
         for (path, node) in shared.iter() {
             let read = shared::reconcile_znode(path, &node.data, &empty, &mut ids);
             let records = self.ok_or_collect(read).unwrap_or_default();
@@ -500,6 +522,7 @@ fn partition_record(
 mod tests {
     use environment::Stat;
 
+    use super::super::tests::read_tree;
     use super::*;
 
     #[test]

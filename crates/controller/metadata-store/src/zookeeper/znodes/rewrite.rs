@@ -9,7 +9,7 @@ use metadata::{Image, PartitionRegistration, Topic};
 use types::{ControllerEpoch, PartitionIndex, TopicId};
 
 use super::log_end::LogEnd;
-use super::read::assignment_error;
+use super::read::{ReadContext, assignment_error};
 use super::{WritePlan, ZnodeCache, content, is_deleted, paths};
 
 const PARTITIONS_PER_WRITE_MAX: usize = 200;
@@ -25,26 +25,26 @@ pub(crate) struct Rewrite<'a> {
 }
 
 impl<'a> Rewrite<'a> {
-    /// Plans the writes of the controller of `epoch`. `served` is the last image of the controller
-    /// before it, without which nothing is rewritten.
+    /// Plans the writes of a new controller. `served` is the last image of the controller before
+    /// it, without which nothing is rewritten.
     pub(crate) fn plan(
         cache: &'a ZnodeCache,
+        context: &ReadContext,
         served: Option<&Image>,
-        epoch: ControllerEpoch,
     ) -> Self {
         let mut rewrite = Self {
             cache: Cow::Borrowed(cache),
             partitions: BTreeSet::new(),
             writes: Vec::new(),
-            epoch,
+            epoch: context.epoch,
             unsent: Vec::new(),
         };
-        let Some((image, end)) = served.zip(LogEnd::read(cache, epoch)) else {
+        let Some((image, end)) = served.zip(context.log_end.as_ref()) else {
             return rewrite;
         };
         for topic in image.topics().iter() {
             if !is_deleted(cache, topic.name.as_str()) {
-                let changed = changed_partitions(cache, topic, &end);
+                let changed = changed_partitions(cache, topic, end);
                 rewrite.write_topic(topic, &changed);
             }
         }

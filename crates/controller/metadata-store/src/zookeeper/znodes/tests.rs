@@ -21,6 +21,13 @@ use super::*;
 
 const EPOCH: ControllerEpoch = ControllerEpoch(3);
 
+pub(super) fn read_tree(
+    cache: &ZnodeCache,
+    epoch: ControllerEpoch,
+) -> Result<read::TreeContent, content::MalformedZnode> {
+    read::read_tree(cache, &ReadContext::new(cache, epoch))
+}
+
 /// A simulated znode tree and the image that it should represent.
 struct Fixture {
     tree: SimZookeeper,

@@ -1,5 +1,6 @@
 //! Converts the delta between two images into znode writes.
 
+use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -436,7 +437,7 @@ impl From<SharedPlan<'_>> for WritePlan {
 pub(crate) fn migrate_legacy_security_znodes(
     cache: &ZnodeCache,
     image: &Image,
-    mut shared: SharedZnodes,
+    shared: &SharedZnodes,
 ) -> Vec<WritePlan> {
     let below = format!("{}/", paths::SECURITY);
     let old = cache.range(below.clone()..);
@@ -445,7 +446,7 @@ pub(crate) fn migrate_legacy_security_znodes(
         .filter_map(|(path, (data, _))| Some((path, content::read_record(data).ok()?)))
         .filter(|(_, record)| paths::token(record).is_none())
         .collect();
-    let mut parts = Vec::new();
+    let (mut parts, mut shared) = (Vec::new(), Cow::Borrowed(shared));
     for part in old.chunks(MIGRATIONS_PER_WRITE) {
         let mut plan = SharedPlan::new(&shared);
         for (path, record) in part {
@@ -465,7 +466,7 @@ pub(crate) fn migrate_legacy_security_znodes(
             }
         }
         let planned = WritePlan::from(plan);
-        shared.apply(&planned.shared);
+        shared.to_mut().apply(&planned.shared);
         parts.push(planned);
     }
     parts

@@ -7,7 +7,8 @@ use metadata::{Image, Record, replay};
 use serde_json::{Value, json};
 use types::Offset;
 
-use super::super::{ExistingPaths, ImageChange, plan_writes, read_tree};
+use super::super::tests::read_tree;
+use super::super::{ExistingPaths, ImageChange, plan_writes};
 use super::*;
 
 const EPOCH: ControllerEpoch = ControllerEpoch(3);
@@ -304,7 +305,7 @@ fn legacy_user_znodes_are_migrated_to_kafka_paths() {
         "the legacy znode takes precedence"
     );
     let mut shared = SharedZnodes::from_cache(&before);
-    let parts = super::super::migrate_legacy_security_znodes(&before, &image, shared.clone());
+    let parts = super::super::migrate_legacy_security_znodes(&before, &image, &shared);
     parts.iter().for_each(|part| shared.apply(&part.shared));
     let written: Vec<_> = parts.iter().flat_map(|part| &part.writes).collect();
     let paths: Vec<_> = written.iter().map(|write| write.path()).collect();
