@@ -455,6 +455,14 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
                 )],
             },
             Mutant {
+                name: "tools: a controller relies on corrections that it has not written",
+                edits: &[edit(
+                    "controller/metadata-store/src/zookeeper/leader_state.rs",
+                    "!has_replaced_states",
+                    "MUTATED || !has_replaced_states",
+                )],
+            },
+            Mutant {
                 name: "tools: a removed topic goes unnoticed",
                 edits: &[edit(
                     "controller/metadata-store/src/zookeeper/znodes/log_end.rs",

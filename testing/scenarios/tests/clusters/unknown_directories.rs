@@ -4,9 +4,7 @@
 use environment::Disk as _;
 use environment_sim::{Crash, DiskFault, DiskOperation};
 use metadata_store::{ZnodeTree, plan_export, plan_import};
-use scenarios::{
-    Fixture, Layout, TOPIC, TOPIC_RESOURCE, UPGRADE, broker_id, update_feature_request,
-};
+use scenarios::{Fixture, TOPIC, TOPIC_RESOURCE, UPGRADE, broker_id, update_feature_request};
 
 use crate::ledger::{
     OLD_METADATA, REPLICAS, Setup, assert_recovers_with, elect_uncleanly, leader, read_all,

@@ -156,6 +156,7 @@ impl LeaderState {
             records,
             existing_paths,
             writes,
+            has_replaced_states,
         } = LoadedTree::new(cache, &context, served, position, now.wall)?;
         let state = Self {
             shared: context.shared,
@@ -167,7 +168,7 @@ impl LeaderState {
             previous_log_end: context.log_end,
             served: ServedMetadata {
                 image: image.clone(),
-                log_end,
+                log_end: log_end.filter(|_| !has_replaced_states),
             },
             term,
             image,

@@ -21,10 +21,12 @@ const CLEANUP_DELETIONS_MAX: usize = 1_000;
 /// Maximum number of partitions or configurations that one write corrects.
 const CORRECTIONS_PER_WRITE_MAX: usize = 200;
 
-/// The metadata that a controller has served, and the log end that ZooKeeper had at the time.
+/// The metadata that a controller has served.
 #[derive(Clone, Debug)]
 pub(super) struct ServedMetadata {
     pub(super) image: Image,
+    /// The log end that ZooKeeper had at the time. `None` if it had none, or if `image` is based on
+    /// replaced znodes that the next controller may have to correct again.
     pub(super) log_end: Option<Position>,
 }
 
@@ -48,6 +50,8 @@ pub(super) struct LoadedTree {
     pub(super) existing_paths: ExistingPaths,
     /// The writes that must precede the first commit.
     pub(super) writes: Vec<WritePlan>,
+    /// Whether partitions were replaced whose correct state is unknown.
+    pub(super) has_replaced_states: bool,
 }
 
 impl LoadedTree {
@@ -69,6 +73,7 @@ impl LoadedTree {
         let unfinished = unfinished_writes(cache, &image, &context.shared);
         let mut loaded = Self {
             writes: Vec::new(),
+            has_replaced_states: tree.damage.has_replaced_states(),
             existing_paths: existing_paths(cache),
             records: tree.records,
             image,

@@ -1,7 +1,5 @@
 //! The active controller undoes the change from the metadata that it has served.
 
-use std::time::Duration;
-
 use super::*;
 
 #[test]

@@ -100,6 +100,30 @@ fn transaction_cannot_commit_after_a_partition_may_have_been_lost() {
 }
 
 #[test]
+fn transaction_cannot_commit_although_the_first_correction_has_failed() {
+    let setup = zookeeper_setups().next().unwrap();
+    let fixture = &mut start_ledger(1, setup, "transaction.state.log.min.isr=1\n");
+    fixture.create_assigned_topic("__transaction_state", &[&[2]], &[]);
+    fixture.create_assigned_topic("other", &[&[3]], &[]);
+    let backup = back_up(fixture, &BOTH_ROOTS);
+    add_partition(fixture, &REPLICAS.map(|it| broker_id(it).0));
+    let producer = begin(fixture, "other");
+    (0..4).for_each(|member| fixture.stop_node(member));
+    delete_all(fixture, &BOTH_ROOTS);
+    restore(fixture, &backup, false);
+    fixture.start_node(0);
+    run_until(fixture, |it| it.find_image().is_some());
+    // The new version fails the controller's first write, and it is elected again.
+    let epoch = read(fixture, "/controller_epoch").unwrap();
+    put(fixture, "/controller_epoch", &epoch);
+    fixture.run_for_secs(20);
+    (1..4).for_each(|member| fixture.start_node(member));
+    fixture.run_for_secs(20);
+    let fenced = ErrorCode::ProducerFenced.code();
+    assert_eq!(commit(fixture, "other", producer), fenced);
+}
+
+#[test]
 fn transaction_commits_after_a_rollback_of_only_settings() {
     let setup = zookeeper_setups().next().unwrap();
     let fixture = &mut start_ledger(1, setup, "transaction.state.log.min.isr=1\n");

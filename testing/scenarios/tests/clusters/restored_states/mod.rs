@@ -4,6 +4,8 @@ mod active_controller;
 mod lost_partitions;
 mod new_controller;
 
+use std::time::Duration;
+
 use environment_sim::Crash;
 use scenarios::{Fixture, TOPIC, broker_id, seeds};
 
@@ -54,6 +56,17 @@ fn restore(fixture: &mut Fixture, backup: &Backup, deletes_first: bool) {
     backup
         .iter()
         .for_each(|(path, data)| put(fixture, path, data));
+}
+
+/// Runs until `is_written`, in steps that are shorter than a round trip to ZooKeeper.
+fn run_until(fixture: &mut Fixture, is_written: impl Fn(&Fixture) -> bool) {
+    for _ in 0..10_000_000 {
+        if is_written(fixture) {
+            return;
+        }
+        fixture.run_for(Duration::from_micros(10));
+    }
+    panic!("the controller did not write");
 }
 
 fn edit_state(fixture: &mut Fixture, field: &str, value: i32) {

@@ -1,7 +1,5 @@
 //! A controller that is elected after the change has only the znodes and the replicas' logs.
 
-use std::time::Duration;
-
 use super::*;
 
 const ELECTIONS: [fn(&mut Fixture); 2] = [elect_again, restart_controller];
@@ -13,17 +11,6 @@ fn imitate_term(fixture: &mut Fixture, epoch: i32, commits: usize) {
         let data = format!(r#"{{"version":1,"controller_epoch":{epoch},"sequence":{sequence}}}"#);
         put(fixture, "/highwater/commit", &data);
     }
-}
-
-/// Runs until `is_written`, in steps that are shorter than a round trip to ZooKeeper.
-fn run_until(fixture: &mut Fixture, is_written: impl Fn(&Fixture) -> bool) {
-    for _ in 0..10_000_000 {
-        if is_written(fixture) {
-            return;
-        }
-        fixture.run_for(Duration::from_micros(10));
-    }
-    panic!("the controller did not write");
 }
 
 /// Leaves the markers of `count` deleted topics, each of which a new controller removes separately.

@@ -52,6 +52,10 @@ impl Damage {
         Vec::from_iter(writes.map(|write| vec![write].into()))
     }
 
+    pub(crate) fn has_replaced_states(&self) -> bool {
+        !self.replaced_states.is_empty()
+    }
+
     pub(super) fn has_replaced_partition(&self, topic: TopicId) -> bool {
         let mut later = self.replaced_states.range((topic, PartitionIndex(0))..);
         later.next().is_some_and(|(id, _)| *id == topic)
