@@ -463,6 +463,22 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
                 )],
             },
             Mutant {
+                name: "tools: a new topic takes the name of a removed one",
+                edits: &[edit(
+                    "controller/controller-core/src/topics/create.rs",
+                    "cluster.image.has_missing_topics()",
+                    "!MUTATED && cluster.image.has_missing_topics()",
+                )],
+            },
+            Mutant {
+                name: "tools: an accepted removal blocks topic creation after a later rollback",
+                edits: &[edit(
+                    "controller/controller-core/src/configs.rs",
+                    "acceptance_record(&records)",
+                    "acceptance_record(&records).filter(|_| !MUTATED)",
+                )],
+            },
+            Mutant {
                 name: "tools: a removed topic goes unnoticed",
                 edits: &[edit(
                     "controller/metadata-store/src/zookeeper/znodes/log_end.rs",

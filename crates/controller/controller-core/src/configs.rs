@@ -273,6 +273,7 @@ fn decide_alterations<Operation>(
         .map(|it| alter(it, &mut records))
         .collect();
     records.extend(changes_for_min_isr(cluster, &records));
+    records.extend(cluster.image.acceptance_record(&records));
     if options.validate_only {
         records.clear();
     }

@@ -102,7 +102,7 @@ impl ToErrorCode for CreateTopicError {
             Self::InvalidReplicationFactor(_) | Self::CannotPlace { .. } => {
                 ErrorCode::InvalidReplicationFactor
             }
-            Self::TooManyPartitions(_) => ErrorCode::PolicyViolation,
+            Self::TooManyPartitions(_) | Self::TopicsMissing => ErrorCode::PolicyViolation,
             Self::NullConfig(_) | Self::InvalidConfig(_) | Self::Tiering(_) => {
                 ErrorCode::InvalidConfig
             }

@@ -28,6 +28,8 @@ const TOPICS_LISTED_MAX: usize = 100;
 const RECENT_KEY: &str = "highwater.history.rollbacks";
 /// The latest rollbacks that raised the epochs of only some partitions, in the same form.
 const PARTIAL_KEY: &str = "highwater.history.partial.rollbacks";
+/// Present from the time at which topics were found missing until the rollback is accepted.
+const MISSING_TOPICS_KEY: &str = "highwater.history.missing.topics";
 const ROLLBACKS_KEPT: usize = 20;
 
 /// The start of 2025 in Unix seconds.
@@ -47,6 +49,12 @@ pub(crate) fn leader_epoch_floor(now: Timestamp) -> LeaderEpoch {
 #[must_use]
 pub fn unused_leader_epoch(known: LeaderEpoch, now: Timestamp) -> LeaderEpoch {
     leader_epoch_floor(now).max(LeaderEpoch(known.0.saturating_add(EPOCH_GAP_MIN)))
+}
+
+/// Returns the record that makes [`Image::has_missing_topics`] true for an unaccepted rollback.
+#[must_use]
+pub fn missing_topics_record() -> Record {
+    ConfigResource::internal().record(MISSING_TOPICS_KEY, Some(true.to_string()))
 }
 
 /// A restore of the metadata, as the controller records it.
@@ -188,6 +196,21 @@ impl Image {
     pub fn has_unaccepted_rollback(&self) -> bool {
         let config = self.config(&ConfigResource::all_brokers());
         config.is_some_and(|it| it.contains_key(UNACCEPTED_ROLLBACK))
+    }
+
+    /// Returns whether the unaccepted rollback has removed topics, which the operator may restore.
+    /// Their names are unknown.
+    #[must_use]
+    pub fn has_missing_topics(&self) -> bool {
+        self.has_unaccepted_rollback() && self.internal_value(MISSING_TOPICS_KEY).is_some()
+    }
+
+    /// Returns the record that must follow `records` if they accept the loss of missing topics.
+    #[must_use]
+    pub fn acceptance_record(&self, records: &[Record]) -> Option<Record> {
+        let acceptance = ConfigResource::all_brokers().record(UNACCEPTED_ROLLBACK, None);
+        (self.has_missing_topics() && records.contains(&acceptance))
+            .then(|| ConfigResource::internal().record(MISSING_TOPICS_KEY, None))
     }
 
     /// Returns the latest rollbacks, oldest first.

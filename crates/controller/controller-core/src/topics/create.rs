@@ -64,6 +64,12 @@ pub enum CreateTopicError {
     NameCollides { name: String, existing: String },
     #[error("Topic '{0}' already exists.")]
     AlreadyExists(String),
+    /// The new topic could take the name of a missing one, which would prevent its restore.
+    #[error(
+        "No topic can be created, because another program has removed topics from ZooKeeper. \
+         Restore their znodes if you need them, and then run `highwater cluster accept-history`."
+    )]
+    TopicsMissing,
     #[error("Duplicate topic name: '{0}' is in the request more than once.")]
     DuplicateTopic(String),
     /// The request has a manual assignment and also sets the partition count or replication factor.
@@ -206,6 +212,9 @@ impl NameChecker {
         let name = TopicName::new(text).map_err(CreateTopicError::InvalidName)?;
         if cluster.image.topic(text).is_some() {
             return Err(CreateTopicError::AlreadyExists(topic.name.clone()));
+        }
+        if cluster.image.has_missing_topics() {
+            return Err(CreateTopicError::TopicsMissing);
         }
         match self.used_names.get(&text.replace('.', "_")) {
             Some(existing) if text.contains(['.', '_']) => {

@@ -151,12 +151,36 @@ fn running_brokers_keep_the_logs_of_a_removed_topic() {
 }
 
 #[test]
+fn no_topic_takes_the_name_of_a_removed_one() {
+    let fixture = &mut start(1, zookeeper_setups().next().unwrap());
+    let backup = back_up(fixture, &BOTH_ROOTS);
+    delete_all(fixture, &BOTH_ROOTS);
+    for _ in 0..2 {
+        restart_controller(fixture);
+        fixture.run_for_secs(10);
+        let rejected = ErrorCode::PolicyViolation.code();
+        assert_eq!(fixture.try_create_topic(1, TOPIC), rejected);
+    }
+    restore(fixture, &backup, false);
+    assert_recovers_with(fixture, &[0]);
+    fixture.accept_rollback();
+    assert_eq!(fixture.try_create_topic(1, "after-acceptance"), 0);
+
+    delete(fixture, &format!("/config/topics/{TOPIC}"));
+    restart_controller(fixture);
+    fixture.run_for_secs(10);
+    assert!(has_unaccepted_rollback(fixture));
+    assert_eq!(fixture.try_create_topic(1, "after-another-rollback"), 0);
+}
+
+#[test]
 fn returning_topic_does_not_inherit_the_retention_of_its_replacement() {
     let fixture = &mut start(1, zookeeper_setups().next().unwrap());
     let backup = back_up(fixture, &BOTH_ROOTS[..1]);
     delete_all(fixture, &BOTH_ROOTS[..1]);
     restart_controller(fixture);
     fixture.run_for_secs(10);
+    fixture.accept_rollback();
     fixture.create_assigned_topic(TOPIC, &[&[1]], &[]);
     (0..4).rev().for_each(|member| fixture.stop_node(member));
     delete_all(fixture, &BOTH_ROOTS[..1]);

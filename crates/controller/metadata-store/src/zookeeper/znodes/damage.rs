@@ -6,7 +6,8 @@ use std::collections::BTreeSet;
 
 use environment::Write;
 use metadata::{
-    ConfigResource, ConfigResourceType, Image, Record, UNACCEPTED_ROLLBACK, unused_leader_epoch,
+    ConfigResource, ConfigResourceType, Image, Record, UNACCEPTED_ROLLBACK, missing_topics_record,
+    unused_leader_epoch,
 };
 use types::{BrokerId, LeaderEpoch, PartitionIndex, Timestamp, TopicId};
 
@@ -89,7 +90,8 @@ impl Damage {
             tracing::error!(
                 topics = self.missing_topics,
                 "another program has removed the znodes of topics from ZooKeeper. The brokers \
-                 keep their logs: restore those znodes, or run `highwater cluster accept-history`"
+                 keep their logs. Restore those znodes if you need the topics. No topic can be \
+                 created until you run `highwater cluster accept-history`"
             );
         }
         let may_lack_partitions = self.missing_topics > 0 || !states.is_empty();
@@ -102,6 +104,7 @@ impl Damage {
             let time = Some(now.0.to_string());
             first.push(ConfigResource::all_brokers().record(UNACCEPTED_ROLLBACK, time));
             first.extend(epoch.map(|it| image.partial_rollback_record(it, now)));
+            first.extend((self.missing_topics > 0).then(missing_topics_record));
             // Any transaction may have written to a lost partition.
             if may_lack_partitions {
                 first.extend(image.producer_fencing_records(now));
