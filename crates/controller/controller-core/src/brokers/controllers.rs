@@ -60,8 +60,7 @@ pub enum UnregisterControllerError {
     MetadataVersion(MetadataVersion),
 }
 
-/// Unregisters a standby controller. If it is still running, it registers again when the active
-/// controller changes.
+/// Unregisters a standby controller. If it is still running, it registers again.
 pub fn decide_unregister_controller(
     cluster: Cluster<'_>,
     controller: BrokerId,

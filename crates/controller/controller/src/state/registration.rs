@@ -55,21 +55,17 @@ impl Registration {
 }
 
 impl State {
-    /// Handles the registrations that another process has replaced since `before`.
+    /// Handles the registrations that were replaced or removed since `before`.
     pub(super) fn check_registrations_after(&mut self, now: Now, before: &Image) {
         for (&id, old) in before.controllers() {
-            let Some(new) = self
-                .image
-                .controllers()
-                .get(&id)
-                .filter(|it| it.incarnation_id != old.incarnation_id)
-            else {
+            let new = self.image.controllers().get(&id);
+            let (old, new) = (old.incarnation_id, new.map(|it| it.incarnation_id));
+            if new == Some(old) {
                 continue;
-            };
-            if self.is_active() {
-                self.duplicates
-                    .record(id, old.incarnation_id, new.incarnation_id, now.instant);
-            } else if old.incarnation_id == self.settings.incarnation_id {
+            }
+            if let Some(new) = new.filter(|_| self.is_active()) {
+                self.duplicates.record(id, old, new, now.instant);
+            } else if old == self.settings.incarnation_id {
                 self.registration.schedule(now.instant + RETRY_BACKOFF);
             }
         }

@@ -5,6 +5,7 @@ use environment_sim::Crash;
 use node::{InitialController, InitialVoters};
 use protocol::ErrorCode;
 use protocol::messages::describe_quorum::response::Node;
+use protocol::messages::unregister_controller::UnregisterControllerRequest;
 use scenarios::{Fixture, Layout, broker_id};
 use types::Uuid;
 
@@ -169,4 +170,16 @@ fn running_copy_of_a_voter_is_reported() {
         fixture.stop_node(3);
         assert!(duplicates(&mut fixture).is_empty());
     }
+}
+
+#[test]
+fn running_controller_registers_again() {
+    let fixture = &mut Fixture::start_new(Layout::Combined(3), "");
+    fixture.run_for_secs(5);
+    let standby = broker_id((fixture.active_controller() + 1) % 3);
+    let controller_id = standby.0;
+    let response = fixture.send(0, &UnregisterControllerRequest { controller_id });
+    assert_eq!(response.error_code, 0);
+    fixture.run_for_secs(5);
+    assert!(fixture.image().controllers().contains_key(&standby));
 }
