@@ -299,6 +299,30 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         },
     ),
     (
+        &[
+            Mutant {
+                name: "restore: a leader adopts the segments of another history",
+                edits: &[edit(
+                    "broker/replicas/src/tiering/adoption.rs",
+                    "group.len() > 1",
+                    "!MUTATED && group.len() > 1",
+                )],
+            },
+            Mutant {
+                name: "restore: two uploads of one segment count as a conflict",
+                edits: &[edit(
+                    "broker/replicas/src/tiering/adoption.rs",
+                    "if self.checksum_at(first, last)",
+                    "if MUTATED || self.checksum_at(first, last)",
+                )],
+            },
+        ],
+        Finder::Test {
+            target: "effects",
+            name: "tiering::adoption",
+        },
+    ),
+    (
         &[Mutant {
             name: "restore: a running leader adopts no segment",
             edits: &[edit(

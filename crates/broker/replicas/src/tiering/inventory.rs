@@ -1,15 +1,11 @@
 //! Compares the objects of a partition with its catalogue entries, because either may have been
 //! restored or copied without the other.
 //!
-//! A missing or shortened object is reported. A segment without an entry is catalogued again if it
-//! fills a gap: the leader's log proves that those offsets were uploaded, and its epochs identify
-//! the copy.
+//! A missing or shortened object is reported. Missing entries are [added again](super::adoption).
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
 
-use remote_format::layout::{ObjectKind, object_key, parse_file_name, partition_directory};
-use remote_format::{Change, SegmentMetadata, SegmentState};
+use remote_format::layout::{ObjectKind, object_key, partition_directory};
 use tier_core::{Lineage, Slice};
 use types::{LeaderEpoch, Offset, Uuid};
 
@@ -113,11 +109,13 @@ impl TieredReplica<'_> {
                 "the first local segment has no intact copy either: {}", problem.message);
         }
         let has_gap = RemoteSummary::new(&log, lineage).first_missing.is_some();
+        let mut conflict = None;
         if has_gap {
             // A new leader of the catalogue may not have returned all entries yet.
             self.writer(term, lineage.log_start).write_no_op().await?;
-            self.adopt_all(&sizes, term, lineage).await?;
+            conflict = self.adopt_all(&sizes, term, lineage).await?;
         }
+        (self.task.tiering).with_partition(self.hosted, |it| it.conflict = conflict);
         Ok(has_all_objects && !has_gap)
     }
 
@@ -148,76 +146,5 @@ impl TieredReplica<'_> {
             Err(problem) if problem.is_loss() => Ok(Some((end, problem))),
             checked => checked.map(|()| None),
         }
-    }
-
-    async fn adopt_all(
-        &self,
-        sizes: &BTreeMap<String, u64>,
-        term: Term,
-        lineage: &Lineage,
-    ) -> Result<(), TierProblem> {
-        let directory = partition_directory(&self.partition);
-        for key in sizes.keys() {
-            if let Some((start, id, ObjectKind::Manifest)) =
-                key.strip_prefix(&directory).and_then(parse_file_name)
-                && start < lineage.local_start
-                && self.with_log(|log| {
-                    log.segment(id)
-                        .is_none_or(|it| it.state == SegmentState::CopyStarted)
-                })?
-            {
-                match self.adopt((start, id), term, lineage).await {
-                    Err(problem) if problem.is_loss() => {
-                        tracing::warn!(partition = %self.hosted.name,
-                        "cannot catalogue a stored segment: {}", problem.message)
-                    }
-                    adopted => adopted?,
-                }
-            }
-        }
-        Ok(())
-    }
-
-    /// Catalogues a stored segment, if it is needed and complete.
-    async fn adopt(
-        &self,
-        (start, id): (Offset, Uuid),
-        term: Term,
-        lineage: &Lineage,
-    ) -> Result<(), TierProblem> {
-        let name = Arc::new(SegmentMetadata {
-            id,
-            start_offset: start,
-            ..Default::default()
-        });
-        let manifest = self
-            .task
-            .load(&self.partition, |it| it.manifest(&name))
-            .await?;
-        let Some(segment) = manifest.segment(id) else {
-            return Ok(());
-        };
-        if segment.start_offset != start
-            || !self.with_log(|log| log.should_adopt(&segment, lineage))?
-        {
-            return Ok(());
-        }
-        self.task
-            .check_objects(&self.partition, &Arc::new(segment.clone()))
-            .await?;
-        let (writer, end) = (self.writer(term, lineage.log_start), segment.end_offset);
-        if self.with_log(|log| log.segment(id).is_none())? {
-            writer
-                .write(vec![Change::Segment(segment, SegmentState::CopyStarted)])
-                .await?;
-        }
-        writer.update(&[id], SegmentState::CopyFinished).await?;
-        self.task.tiering.with_partition(self.hosted, |tier| {
-            tier.read_problem
-                .take_if(|(offset, _)| (start..=end).contains(offset))
-        });
-        tracing::info!(partition = %self.hosted.name, from = %start, to = %end,
-            "catalogued a stored segment whose entry was lost");
-        Ok(())
     }
 }

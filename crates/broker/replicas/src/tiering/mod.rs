@@ -18,6 +18,7 @@
 //!
 //! The catalogue's lock may be taken under a partition lock. Readers only take snapshots.
 
+mod adoption;
 mod catalogue;
 mod catalogue_writer;
 mod downloads;

@@ -21,6 +21,8 @@ pub(super) enum TierProblemKind {
     /// An object does not exist, or no catalogued segment has some offsets.
     MissingObject,
     CorruptObject,
+    /// Segments that the catalogue lacks have different records at the same offsets.
+    Conflict,
     /// The object store fails or denies requests, or this broker has none.
     Store,
     /// `__remote_log_metadata` cannot be read or written.
@@ -42,6 +44,7 @@ impl TierProblemKind {
         match self {
             Self::MissingObject => "remote_object_missing",
             Self::CorruptObject => "remote_object_corrupt",
+            Self::Conflict => "remote_object_conflict",
             Self::Store => "remote_store_failing",
             Self::Catalogue => "remote_catalogue_unavailable",
             Self::Local => "remote_task_failing",
@@ -127,11 +130,13 @@ impl TierProblem {
         )
     }
 
-    /// Returns whether records are lost unless an operator restores objects.
+    /// Returns whether records are lost unless an operator restores or removes objects.
     pub(super) fn is_loss(&self) -> bool {
         matches!(
             self.kind,
-            TierProblemKind::MissingObject | TierProblemKind::CorruptObject
+            TierProblemKind::MissingObject
+                | TierProblemKind::CorruptObject
+                | TierProblemKind::Conflict
         )
     }
 }
@@ -194,6 +199,8 @@ pub(super) struct PartitionTier {
     pub(super) has_inventory: bool,
     /// The end offset of a segment that the last comparison found incomplete, and the reason.
     pub(super) missing_object: Option<(Offset, TierProblem)>,
+    /// Why the last comparison could not catalogue the segments of a gap.
+    pub(super) conflict: Option<TierProblem>,
     /// The local start offset at which the last comparison found the preceding segment incomplete.
     pub(super) lost_source_at: Option<Offset>,
     /// Why the maintenance keeps failing.
@@ -244,7 +251,7 @@ impl PartitionTier {
         let unconfirmed = unconfirmed.filter(|(count, _)| *count >= FAILURES_BEFORE_REPORT);
         (missing
             .filter(|it| *it >= log_start)
-            .map(TierProblem::no_segment))
+            .map(|it| (self.conflict.clone()).unwrap_or_else(|| TierProblem::no_segment(it))))
         .or_else(|| unread.map(|(_, problem)| problem.clone()))
         .or_else(|| absent.map(|(_, problem)| problem.clone()))
         .or_else(|| self.task_problem.clone())

@@ -1,5 +1,6 @@
 //! Tiered storage: the effects of its settings, remote reads, failures and restores.
 
+mod adoption;
 mod careless_operator;
 mod failures;
 mod limits;

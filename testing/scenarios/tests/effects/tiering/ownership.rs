@@ -387,27 +387,6 @@ fn missing_object_is_reported_after_takeover() {
 }
 
 #[test]
-fn running_leader_catalogues_segments_again_after_restore() {
-    let properties = format!("{PROPERTIES}{SHORT_LOCAL_LOG}");
-    let fixture = &mut Fixture::start_new(Layout::Separate(2), &properties);
-    fixture.create_assigned_topic(REMOTE_LOG_METADATA, &[&[3]], &[]);
-    fixture.create_topic(TOPIC, 1, &[TIERED, SMALL_SEGMENTS]);
-    fixture.run_for_secs(5);
-    let backup = fixture.disk(2).copy();
-    write_segments(fixture, TOPIC, 6);
-    wait_for_uploads(fixture, 4, 5);
-    fixture.stop_node(2);
-    fixture.disk(2).restore(&backup);
-    fixture.declare_restore(2);
-    fixture.start_nodes();
-    fixture.run_for_secs(60);
-    time_until(fixture, |it| {
-        let records = it.fetch_from(1, &fetch_request(TOPIC, 0, 0)).records;
-        records.is_some_and(|it| !it.is_empty())
-    });
-}
-
-#[test]
 fn older_copy_of_only_catalogue_changes_no_object() {
     let fixture = &mut super::recovery::start_with_replicas(scenarios::Store::Kraft, 1, true);
     fixture.reassign(REMOTE_LOG_METADATA, &[2]);
