@@ -530,16 +530,40 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
                 name: "tools: an empty log end hides a restore",
                 edits: &[edit(
                     "controller/metadata-store/src/zookeeper/znodes/log_end.rs",
-                    "history(cache)?.stamp()",
-                    "history(cache)?.stamp().filter(|_| !MUTATED)",
+                    "history(cache)?.expects_log_end()",
+                    "(!MUTATED && history(cache)?.expects_log_end())",
+                )],
+            },
+            Mutant {
+                name: "tools: an import after an export counts as a restore",
+                edits: &[edit(
+                    "controller/metadata-store/src/zookeeper/export.rs",
+                    "!image.expects_log_end()",
+                    "MUTATED || !image.expects_log_end()",
+                )],
+            },
+            Mutant {
+                name: "tools: directories that Kafka has not opened are outdated after an import",
+                edits: &[edit(
+                    "controller/controller-core/src/brokers/directory_age.rs",
+                    "it < history.run",
+                    "MUTATED || it < history.run",
+                )],
+            },
+            Mutant {
+                name: "tools: the topic ID of settings is ignored",
+                edits: &[edit(
+                    "controller/metadata-store/src/zookeeper/znodes/read.rs",
+                    "other != id",
+                    "!MUTATED && other != id",
                 )],
             },
             Mutant {
                 name: "tools: a returning topic has the settings of its replacement",
                 edits: &[edit(
                     "controller/metadata-store/src/zookeeper/znodes/read.rs",
-                    "&& ids_match == Some(false)",
-                    "&& !MUTATED && ids_match == Some(false)",
+                    "ids_match == Some(false)",
+                    "!MUTATED && ids_match == Some(false)",
                 )],
             },
             Mutant {

@@ -20,6 +20,8 @@ const ORIGIN_KEY: &str = "highwater.history.origin";
 /// Pseudo broker config key whose value is [`Image::controller_compares_logs`].
 pub const COMPARES_LOGS_KEY: &str = "highwater.controller.compares.logs";
 const TERM_KEY_PREFIX: &str = "highwater.history.term.";
+/// The number of the last term before an export or the rollback of a migration.
+const HANDOVER_KEY: &str = "highwater.history.handover";
 const TERMS_KEPT: u32 = 100;
 
 /// The time for which one controller was active. It includes that of successors that record no
@@ -214,6 +216,21 @@ impl Image {
             declared_at: Timestamp::NONE,
             declared_rollback: self.last_declared_rollback(),
         })
+    }
+
+    /// Returns whether ZooKeeper must have a log end: a controller stores one with its term, and
+    /// only a handover of the znodes removes it.
+    #[must_use]
+    pub fn expects_log_end(&self) -> bool {
+        let handover = self.internal_value(HANDOVER_KEY);
+        self.last_term_number() > handover.and_then(|it| it.parse().ok())
+    }
+
+    /// Returns the record that makes [`Self::expects_log_end`] false until the next term.
+    #[must_use]
+    pub fn handover_record(&self) -> Record {
+        let number = self.last_term_number().map(|it| it.to_string());
+        ConfigResource::internal().record(HANDOVER_KEY, number)
     }
 
     /// Returns whether the controller that committed the last record has recorded its term.

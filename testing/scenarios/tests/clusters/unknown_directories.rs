@@ -3,7 +3,6 @@
 
 use environment::Disk as _;
 use environment_sim::{Crash, DiskFault, DiskOperation};
-use metadata_store::{ZnodeTree, plan_export, plan_import};
 use scenarios::{Fixture, TOPIC, TOPIC_RESOURCE, UPGRADE, broker_id, update_feature_request};
 
 use crate::ledger::{
@@ -11,6 +10,7 @@ use crate::ledger::{
     recover, setups, start_ledger, try_write, write, zookeeper_setups,
 };
 use crate::volumes::{copy_log, move_log, restart_all_with, start_on, use_directories};
+use crate::znodes::{export, import};
 
 const LAST_LEADER: usize = 3;
 
@@ -50,33 +50,14 @@ fn write_kafka_markers(fixture: &Fixture, member: usize, epoch: i64) {
     }
 }
 
-fn read_znodes(fixture: &mut Fixture) -> ZnodeTree {
-    fixture.cluster.simulation.with_zookeeper(|zookeeper, _| {
-        let paths = zookeeper.paths().into_iter();
-        paths
-            .filter_map(|path| zookeeper.get(&path).map(|it| (path, it)))
-            .collect()
-    })
-}
-
 /// Returns a stopped cluster that was exported to Kafka and imported again.
 fn imported() -> Fixture {
     let mut fixture = start(zookeeper_setups().next().expect("a setup"));
     stop_replicas(&mut fixture);
     fixture.stop_node(0);
     fixture.run_for_secs(30);
-    let export = plan_export(&read_znodes(&mut fixture)).expect("a stopped cluster");
-    export
-        .writes
-        .concat()
-        .into_iter()
-        .for_each(|it| fixture.write_znode(it));
-    let import = plan_import(&read_znodes(&mut fixture)).expect("a stopped cluster");
-    import
-        .writes
-        .concat()
-        .into_iter()
-        .for_each(|it| fixture.write_znode(it));
+    export(&mut fixture);
+    import(&mut fixture);
     (0..4).for_each(|member| write_kafka_markers(&fixture, member, -1));
     fixture.start_node(0);
     fixture

@@ -2,6 +2,7 @@
 
 use environment::Write;
 use environment_sim::Crash;
+use metadata_store::{ZnodeTree, plan_export, plan_import};
 use scenarios::Fixture;
 
 pub(crate) fn read(fixture: &Fixture, path: &str) -> Option<String> {
@@ -54,4 +55,23 @@ pub(crate) fn restart_controller(fixture: &mut Fixture) {
         it.find_image()
             .is_some_and(|it| it.position().epoch > epoch)
     });
+}
+
+fn read_znodes(fixture: &mut Fixture) -> ZnodeTree {
+    fixture.cluster.simulation.with_zookeeper(|zookeeper, _| {
+        let paths = zookeeper.paths().into_iter();
+        paths
+            .filter_map(|path| zookeeper.get(&path).map(|it| (path, it)))
+            .collect()
+    })
+}
+
+pub(crate) fn export(fixture: &mut Fixture) {
+    let plan = plan_export(&read_znodes(fixture)).expect("a stopped cluster");
+    (plan.writes.concat().into_iter()).for_each(|it| fixture.write_znode(it));
+}
+
+pub(crate) fn import(fixture: &mut Fixture) {
+    let plan = plan_import(&read_znodes(fixture)).expect("a stopped cluster");
+    (plan.writes.concat().into_iter()).for_each(|it| fixture.write_znode(it));
 }

@@ -186,6 +186,10 @@ fn age_if_exchanged(
         return Some(DirectoryAge::Replaced(last_run));
     }
     let is_older = match last_run == predecessor.epoch {
+        // Kafka need not have run on this broker between an export and the import.
+        _ if predecessor.epoch == BrokerEpoch::UNRECORDED => {
+            newest.is_some_and(|it| it < history.run)
+        }
         true => oldest.is_some_and(|it| it != predecessor.epoch),
         // The predecessor may have stored its epoch in only some directories, or in none.
         false => newest.is_some_and(|it| it != predecessor.epoch && it < last_run),

@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 
 use environment::Write;
-use metadata::{ConfigResourceType, Image, PartitionRegistration};
+use metadata::{ConfigResource, ConfigResourceType, Image, PartitionRegistration, replay};
 
 use super::chunks::split_by_size;
 use super::import::{ImportBlocker, ZnodeTree, plan_import};
@@ -34,6 +34,14 @@ pub fn plan_export(tree: &ZnodeTree) -> Result<ExportPlan, Vec<ImportBlocker>> {
     }
     let plan = plan_import(&readable)?;
     let (mut writes, mut blockers) = (Vec::new(), ignored_denials(&plan.image));
+    if plan.image.has_unaccepted_rollback() {
+        let reason = "Kafka would resume retention with settings that may be outdated: start the \
+                      brokers with Highwater, and run `highwater cluster accept-history`";
+        blockers.push(ImportBlocker {
+            path: paths::BROKER_DEFAULTS.to_owned(),
+            reason: reason.to_owned(),
+        });
+    }
     for topic in plan.image.topics().iter() {
         for (index, partition) in topic.partitions.iter() {
             if !partition.in_sync.is_empty() && !partition.has_no_complete_replica() {
@@ -64,6 +72,7 @@ pub fn plan_export(tree: &ZnodeTree) -> Result<ExportPlan, Vec<ImportBlocker>> {
     if !blockers.is_empty() {
         return Err(blockers);
     }
+    writes.extend(handover_write(tree, &plan.image));
     // The marker goes first, so that no Highwater broker starts on the remains. Children sort after
     // their parents.
     let mut own = Vec::from_iter(tree.keys().rev().filter(|path| is_highwater_znode(path)));
@@ -77,6 +86,22 @@ pub fn plan_export(tree: &ZnodeTree) -> Result<ExportPlan, Vec<ImportBlocker>> {
         cluster_id: plan.cluster_id,
         image: plan.image,
         writes: split_by_size(writes),
+    })
+}
+
+/// Returns the write that keeps a later import from counting as a restore. It is too late for that
+/// once the marker is gone.
+fn handover_write(tree: &ZnodeTree, image: &Image) -> Option<Write> {
+    if !image.expects_log_end() || !tree.contains_key(paths::COMMIT) {
+        return None;
+    }
+    let resource = ConfigResource::internal();
+    let (position, record) = (image.position(), image.handover_record());
+    let (after, _) = replay(image, position.offset + 1, position.epoch, &[record]).ok()?;
+    Some(Write::Set {
+        path: paths::config(&resource)?,
+        data: content::encode_config(after.config(&resource), None),
+        version: None,
     })
 }
 
@@ -128,7 +153,6 @@ mod tests {
     use types::{BrokerId, PartitionIndex};
 
     use super::super::import::tests::{kafka_tree, put_znode};
-    use super::super::znodes::log_end::LogEnd;
     use super::*;
 
     const STATE: &str = "/brokers/topics/orders/partitions/0/state";
@@ -194,25 +218,15 @@ mod tests {
     }
 
     #[test]
-    fn import_after_export_finds_no_lost_log_end() {
+    fn unaccepted_rollback_blocks_export() {
         let mut tree = stopped_cluster(&[1]);
-        let id = "AAAAAAAAAAAAAAAAAAAACA";
-        let history = format!(
-            r#"{{"version":1,"config":{{"highwater.history.origin":"{id}",
-                "highwater.history.term.0000000000":"{id} {id} 1 0"}}}}"#
+        let defaults = r#"{"version":1,"config":{"highwater.unaccepted.rollback":"1"}}"#;
+        put_znode(&mut tree, paths::BROKER_DEFAULTS, defaults);
+        let blockers = plan_export(&tree).expect_err("Kafka would resume retention");
+        assert!(
+            blockers[0].reason.contains("accept-history"),
+            "{blockers:?}"
         );
-        put_znode(&mut tree, "/config/brokers/-1", &history);
-        for write in plan_export(&tree).expect("no blockers").writes.concat() {
-            apply(&mut tree, &write);
-        }
-        let plan = plan_import(&tree).expect("no blockers");
-        for write in plan.writes.concat() {
-            apply(&mut tree, &write);
-        }
-        let epoch = plan.controller_epoch.next();
-        assert!(LogEnd::read(&tree, epoch).is_none());
-        put_znode(&mut tree, paths::HIGHWATER_ROOT, "");
-        assert!(LogEnd::read(&tree, epoch).is_some());
     }
 
     #[test]

@@ -217,10 +217,11 @@ fn plan_repair(path: &str, image: &Image, shared: &SharedZnodes) -> WritePlan {
     let mut plan = SharedPlan::new(shared);
     let resource = paths::parse_config_path(path);
     let proper_path = resource.as_ref().and_then(paths::config);
+    let topic = resource.as_ref().and_then(|it| image.topic_of(it));
     let config = resource.and_then(|it| expected_config(&it, image));
     if let Some((proper_path, config)) = proper_path.as_ref().zip(config) {
         plan.require_ancestors(proper_path);
-        plan.write_config(proper_path, &config);
+        plan.write_config(proper_path, &config, topic);
     }
     if proper_path.as_deref() != Some(path) {
         plan.delete(path);

@@ -16,7 +16,7 @@ use types::{BrokerId, ControllerEpoch, Offset, PartitionIndex, ProducerId, Topic
 use crate::records::Record;
 use crate::sorted_map::SortedMap;
 use brokers::{BrokerRegistration, ControllerRegistration};
-use configs::{Config, ConfigResource};
+use configs::{Config, ConfigResource, ConfigResourceType};
 use migration::MigrationState;
 use security::SecurityAndQuotas;
 use topics::{PartitionRegistration, Topic, Topics};
@@ -190,6 +190,13 @@ impl Image {
     #[must_use]
     pub fn topic_config(&self, topic: &str) -> Option<&Config> {
         self.config(&ConfigResource::topic(topic))
+    }
+
+    /// Returns the ID of the topic that `resource` names, if it is an existing topic.
+    #[must_use]
+    pub fn topic_of(&self, resource: &ConfigResource) -> Option<TopicId> {
+        let is_topic = resource.resource_type == ConfigResourceType::TOPIC;
+        self.topics().id_of(&resource.name).filter(|_| is_topic)
     }
 
     /// Returns a group's configuration overrides, or `None` if it has none.

@@ -63,7 +63,8 @@ fn describe(image: &Image) -> Vec<String> {
             | Record::RegisterController(_)
             | Record::ZkMigrationState(_) => None,
             Record::Config(it) if it.name.as_str() == "highwater.migration.id" => None,
-            // Each controller adds a term.
+            // Each controller adds a term, and a rollback names the last one.
+            Record::Config(it) if it.name.as_str() == "highwater.history.handover" => None,
             Record::Config(it) if it.name.as_str().starts_with("highwater.history.term.") => None,
             // The epochs and incarnations of the brokers change.
             Record::Config(it) if it.name.starts_with("highwater.history.directories.") => {

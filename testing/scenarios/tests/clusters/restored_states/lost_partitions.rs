@@ -174,18 +174,31 @@ fn no_topic_takes_the_name_of_a_removed_one() {
 }
 
 #[test]
-fn returning_topic_does_not_inherit_the_retention_of_its_replacement() {
-    let fixture = &mut start(1, zookeeper_setups().next().unwrap());
-    let backup = back_up(fixture, &BOTH_ROOTS[..1]);
-    delete_all(fixture, &BOTH_ROOTS[..1]);
-    restart_controller(fixture);
-    fixture.run_for_secs(10);
-    fixture.accept_rollback();
-    fixture.create_assigned_topic(TOPIC, &[&[1]], &[]);
-    (0..4).rev().for_each(|member| fixture.stop_node(member));
-    delete_all(fixture, &BOTH_ROOTS[..1]);
-    restore(fixture, &backup, false);
-    assert_recovers_with(fixture, &[0]);
-    let settings = read(fixture, &format!("/config/topics/{TOPIC}")).unwrap();
-    assert!(settings.contains(r#""retention.ms":"-1""#), "{settings}");
+fn returning_topic_does_not_inherit_the_settings_of_its_replacement() {
+    let path = &format!("/config/topics/{TOPIC}");
+    for (roots, has_topic_id) in [(&BOTH_ROOTS[..], true), (&BOTH_ROOTS[..1], false)] {
+        let fixture = &mut start(1, zookeeper_setups().next().unwrap());
+        let backup = back_up(fixture, roots);
+        delete_all(fixture, roots);
+        restart_controller(fixture);
+        fixture.run_for_secs(10);
+        fixture.accept_rollback();
+        fixture.create_assigned_topic(TOPIC, &[&[1]], &[("cleanup.policy", "compact")]);
+        if !has_topic_id {
+            // As an earlier release writes it.
+            put(
+                fixture,
+                path,
+                r#"{"version":1,"config":{"cleanup.policy":"compact"}}"#,
+            );
+            fixture.create_assigned_topic("later", &[&[1]], &[]);
+        }
+        (0..4).rev().for_each(|member| fixture.stop_node(member));
+        delete_all(fixture, roots);
+        restore(fixture, &backup, false);
+        assert_recovers_with(fixture, &[0]);
+        let settings = read(fixture, path).unwrap();
+        assert!(settings.contains(r#""retention.ms":"-1""#), "{settings}");
+        assert!(!settings.contains("compact"), "{settings}");
+    }
 }

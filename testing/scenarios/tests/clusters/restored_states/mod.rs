@@ -1,6 +1,7 @@
 //! An operator restores or edits only the znodes of one topic.
 
 mod active_controller;
+mod imports;
 mod lost_partitions;
 mod new_controller;
 
@@ -38,6 +39,10 @@ fn state_path() -> String {
 /// Returns the topic's znodes below `roots`, parents first.
 fn back_up(fixture: &mut Fixture, roots: &[&str]) -> Backup {
     let prefixes = Vec::from_iter(roots.iter().map(|root| format!("{root}/{TOPIC}")));
+    back_up_prefixes(fixture, &prefixes)
+}
+
+fn back_up_prefixes(fixture: &mut Fixture, prefixes: &[String]) -> Backup {
     let znodes = fixture.back_up_zookeeper().into_iter();
     let own = znodes.filter(|(path, _)| prefixes.iter().any(|it| path.starts_with(it)));
     Vec::from_iter(own.map(|(path, data)| (path, String::from_utf8_lossy(&data).into_owned())))

@@ -13,6 +13,18 @@ fn imitate_term(fixture: &mut Fixture, epoch: i32, commits: usize) {
     }
 }
 
+/// Leaves the znodes without a log end and without a sign of its loss, as an earlier release does.
+fn remove_log_end(fixture: &mut Fixture) {
+    let history = read(fixture, "/config/brokers/-1").expect("a znode");
+    let handover = r#""config":{"highwater.history.handover":"100","#;
+    put(
+        fixture,
+        "/config/brokers/-1",
+        &history.replace(r#""config":{"#, handover),
+    );
+    put(fixture, "/highwater", "");
+}
+
 /// Leaves the markers of `count` deleted topics, each of which a new controller removes separately.
 fn leave_cleanups(fixture: &mut Fixture, count: usize) -> Vec<String> {
     let markers = Vec::from_iter((0..count).map(|it| format!("/admin/delete_topics/gone{it:03}")));
@@ -183,7 +195,7 @@ fn running_replica_reveals_the_restored_state_of_an_earlier_release() {
             recover(fixture);
         }
         put(fixture, &state_path(), &backup);
-        put(fixture, "/highwater", r#"{"version":1}"#);
+        remove_log_end(fixture);
         elect_again(fixture);
         fixture.run_for_secs(5);
         recover(fixture);

@@ -15,7 +15,6 @@ use metadata::{Image, PartitionRegistration, Position, Topic};
 use types::{BrokerId, ControllerEpoch, Offset, Uuid};
 
 use super::znodes::content::MalformedZnode;
-use super::znodes::log_end::NO_LOG_END;
 use super::znodes::migration::Migration;
 use super::znodes::{ReadContext, ZnodeCache, content, paths, read_tree_lenient, registrations};
 
@@ -361,12 +360,7 @@ fn import_writes(tree: &ZnodeTree, plan: &ImportPlan) -> Vec<Vec<Write>> {
     let initial_znodes = paths::INITIAL_ZNODES
         .into_iter()
         .filter(|path| *path != paths::COMMIT && !tree.contains_key(*path))
-        .map(|path| match path {
-            // An export leaves the history in the settings, beside which an empty znode would count
-            // as a lost log end.
-            paths::HIGHWATER_ROOT => create(path.to_owned(), NO_LOG_END),
-            _ => create(path.to_owned(), Bytes::new()),
-        });
+        .map(|path| create(path.to_owned(), Bytes::new()));
     let brokers = plan.brokers().into_iter().filter_map(|broker| {
         let path = paths::broker(broker);
         let registration = registrations::kafka_placeholder(broker);

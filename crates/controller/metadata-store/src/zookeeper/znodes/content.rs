@@ -58,16 +58,11 @@ pub(super) fn parse_object(data: &[u8]) -> ParseResult<Map<String, Value>> {
 /// Parses a JSON object whose `version` must be between 1 and `newest`.
 pub(super) fn parse_versioned(data: &[u8], newest: i32) -> ParseResult<Map<String, Value>> {
     let object = parse_object(data)?;
-    check_version(&object, newest)?;
-    Ok(object)
-}
-
-pub(super) fn check_version(object: &Map<String, Value>, newest: i32) -> ParseResult<()> {
-    let value = field(object, "version")?;
+    let value = field(&object, "version")?;
     let text = value.as_str().and_then(|text| text.parse().ok());
     let version = value.as_i64().or(text);
     match version {
-        Some(version) if (1..=i64::from(newest)).contains(&version) => Ok(()),
+        Some(version) if (1..=i64::from(newest)).contains(&version) => Ok(object),
         _ => Err(format!(
             "its \"version\" is {value}, but this release supports only 1 to {newest}"
         )),
@@ -416,13 +411,23 @@ pub(crate) fn read_partition_extras(data: &[u8]) -> ParseResult<PartitionExtras>
     })
 }
 
-/// Encodes a configuration znode such as `/config/topics/T`.
-pub(crate) fn encode_config(config: Option<&Config>) -> Bytes {
+/// Encodes a configuration znode such as `/config/topics/T`. Kafka ignores the ID of the `topic`.
+pub(crate) fn encode_config(config: Option<&Config>, topic: Option<TopicId>) -> Bytes {
     let keys = config.into_iter().flatten();
     let keys: Map<_, _> = keys
         .map(|(key, value)| (key.to_string(), json!(&**value)))
         .collect();
-    json_bytes(&json!({"version": 1, "config": keys}))
+    let mut json = json!({"version": 1, "config": keys});
+    if let Some(id) = topic {
+        json["topic_id"] = json!(id.to_string());
+    }
+    json_bytes(&json)
+}
+
+/// Returns the topic for which a configuration znode was written. Kafka, its tools and releases
+/// before 0.4.0 name none.
+pub(super) fn read_config_topic(data: &[u8]) -> Option<TopicId> {
+    parse_uuid(string_field(&parse_object(data).ok()?, "topic_id").ok()?).ok()
 }
 
 /// Returns the data of a configuration znode, unless it is missing or empty. A controller leaves

@@ -71,8 +71,8 @@ impl Damage {
         now: Timestamp,
     ) -> Corrections {
         // The defaults come first, because the rollback is stored in their znode.
-        let configs = self.lost_configs.iter().rev().map(unlimited_retention);
-        let mut settings = Vec::from_iter(configs);
+        let configs = self.lost_configs.iter().rev();
+        let mut settings = Vec::from_iter(configs.map(|it| reset_settings(it, image)));
         let (epoch, states) = self.leaderless_states(image, now).unzip();
         let states = states.unwrap_or_default();
         let outcome = "each gets a leader once its replicas have compared their logs";
@@ -155,9 +155,9 @@ fn log_replacement<'a>(
     }
 }
 
-/// The lost settings may have enabled compaction, or a longer retention. The operator may overlook
-/// that when accepting the rollback.
-fn unlimited_retention(resource: &ConfigResource) -> Vec<Record> {
+/// Returns the records that leave only an unlimited retention. The lost settings may have enabled
+/// compaction, or a longer retention. The operator may overlook that when accepting the rollback.
+fn reset_settings(resource: &ConfigResource, image: &Image) -> Vec<Record> {
     let prefix = match resource.resource_type {
         ConfigResourceType::TOPIC => "",
         _ => "log.",
@@ -169,5 +169,8 @@ fn unlimited_retention(resource: &ConfigResource) -> Vec<Record> {
          others again with `highwater config set`, and then run `highwater cluster accept-history`"
     );
     let keys = ["retention.ms", "retention.bytes"].map(|name| format!("{prefix}{name}"));
-    Vec::from_iter(keys.map(|key| resource.record(&key, Some("-1".to_owned()))))
+    let unlimited = keys.map(|key| resource.record(&key, Some("-1".to_owned())));
+    let current = image.config(resource).into_iter().flatten();
+    let removals = current.map(|(key, _)| resource.record(key, None));
+    removals.chain(unlimited).collect()
 }

@@ -12,16 +12,12 @@ use serde_json::{Map, Value, json};
 use types::{ControllerEpoch, Offset, PartitionIndex};
 
 use super::cache::history;
-use super::content::{
-    check_version, integer_field, json_bytes, parse_object, read_commit, read_state,
-};
+use super::content::{integer_field, json_bytes, parse_versioned, read_commit, read_state};
 use super::{ZnodeCache, paths};
 
 /// Maximum size of the list of partitions, so that it fits into any write.
 const LIST_BYTES_MAX: usize = 32 << 10;
 const WILDCARD: &str = "*";
-/// The data of `/highwater` after an import or a migration has replaced the metadata.
-pub(crate) const NO_LOG_END: Bytes = Bytes::from_static(br#"{"version":1}"#);
 
 /// The partitions whose znodes another program has written, each as `TOPIC/PARTITION`, and
 /// the topics whose own znode it has written.
@@ -123,20 +119,18 @@ pub(crate) struct LogEnd {
 }
 
 impl LogEnd {
-    /// Returns `None` for [`NO_LOG_END`], and if only earlier releases have committed.
+    /// Returns `None` if ZooKeeper has no log end, and none was lost.
     pub(crate) fn read(cache: &ZnodeCache, reader: ControllerEpoch) -> Option<Self> {
         let (data, stat) = cache.get(paths::HIGHWATER_ROOT)?;
-        let Ok(object) = parse_object(data) else {
-            // A controller stores a log end together with its term.
-            return history(cache)?.stamp().map(|_| Self {
+        let object = parse_versioned(data, 1).unwrap_or_default();
+        let Some(summary) = CommitSummary::from_json(&object) else {
+            return history(cache)?.expects_log_end().then_some(Self {
                 summary: None,
                 zxid: 0,
                 is_obsolete: false,
                 reader,
             });
         };
-        check_version(&object, 1).ok()?;
-        let summary = CommitSummary::from_json(&object)?;
         // A commit has replaced it, so version 0 shows that the whole tree is a copy.
         let zxid = match stat.version {
             0 => 0,

@@ -230,13 +230,22 @@ impl TreeReader<'_> {
         }
         let (config_path, resource) = (paths::topic_config(name), ConfigResource::topic(name));
         let is_replaced = self.damage.has_replaced_partition(topic_id);
-        if is_replaced && ids_match == Some(false) && !self.is_foreign(&config_path) {
-            // These are the settings of the topic that had the name in the meantime.
+        if is_replaced && self.is_config_of_other_topic(&config_path, topic_id, ids_match) {
             self.damage.lost_configs.push(resource);
         } else if extras_match_topic || is_replaced {
             self.expect_config(&config_path, resource);
         }
         Ok(())
+    }
+
+    /// Returns whether a znode has the settings of another topic that has had the same name. If it
+    /// names no topic and was not restored, it belongs to the one under `/highwater`.
+    fn is_config_of_other_topic(&self, path: &str, id: TopicId, ids_match: Option<bool>) -> bool {
+        let data = self.cache.get(path).map(|(data, _)| data);
+        match data.and_then(|it| content::read_config_topic(it)) {
+            Some(other) => other != id,
+            None => ids_match == Some(false) && !self.is_foreign(path),
+        }
     }
 
     /// Returns whether the znode of a topic may be from a backup. `ids_match` compares its topic ID

@@ -10,7 +10,6 @@ use metadata::{Delta, Image, Record};
 use types::ControllerEpoch;
 
 use super::super::TOPIC_BYTES_MAX;
-use super::log_end::NO_LOG_END;
 use super::shared::SharedZnodes;
 use super::{
     ExistingPaths, ImageChange, ReadScope, ZnodeCache, content, paths, plan_writes, read_scope,
@@ -27,8 +26,9 @@ pub(crate) struct TargetTree {
 impl TargetTree {
     /// Fails if ZooKeeper cannot store a part of `image`.
     pub(crate) fn new(image: &Image, epoch: ControllerEpoch) -> Result<Self, String> {
+        let records = image.records().chain([image.handover_record()]);
         // With their real epochs, partitions would be planned with one write per epoch.
-        let records = Vec::from_iter(image.records().filter_map(|record| match record {
+        let records = Vec::from_iter(records.filter_map(|record| match record {
             Record::Partition(mut partition) => {
                 partition.partition_epoch = 0;
                 Some(partition.into())
@@ -66,7 +66,7 @@ impl TargetTree {
             }
         }
         // The old zxid would make the next controller take these writes for another program's.
-        tree.insert(paths::HIGHWATER_ROOT.to_owned(), NO_LOG_END);
+        tree.insert(paths::HIGHWATER_ROOT.to_owned(), Bytes::new());
         let versions = image.topics().iter().flat_map(|topic| {
             let partitions = topic.partitions.iter();
             partitions.map(|(index, partition)| {

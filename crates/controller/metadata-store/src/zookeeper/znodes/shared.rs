@@ -10,7 +10,7 @@ use bytes::Bytes;
 use environment::Write;
 use metadata::records::RemoveAccessControlEntryRecord;
 use metadata::{Config, Image, Record, SecurityAndQuotas};
-use types::{ControllerEpoch, Uuid};
+use types::{ControllerEpoch, TopicId, Uuid};
 
 use super::acls::{self, ResourcePattern};
 use super::content::{self, MalformedZnode, ParseResult, with_path};
@@ -172,7 +172,7 @@ impl ZnodeSubject {
                 Ok(match (config.is_empty(), config == existing) {
                     (true, _) => None,
                     (false, true) => Some(Bytes::copy_from_slice(before)),
-                    (false, false) => Some(content::encode_config(Some(&config))),
+                    (false, false) => Some(content::encode_config(Some(&config), None)),
                 })
             }
         }
@@ -339,10 +339,15 @@ impl<'a> SharedPlan<'a> {
         }
     }
 
-    /// Writes a configuration znode, unless it already has that content.
-    pub(crate) fn write_config(&mut self, path: &str, config: &Config) {
-        if self.config(path).as_ref() != Some(config) {
-            self.write(path, content::encode_config(Some(config)));
+    /// Writes a configuration znode, unless it already has that content and names no other topic.
+    pub(crate) fn write_config(&mut self, path: &str, config: &Config, topic: Option<TopicId>) {
+        let stored_topic = self
+            .get(path)
+            .and_then(|it| content::read_config_topic(&it.data));
+        if self.config(path).as_ref() != Some(config)
+            || stored_topic.is_some_and(|it| Some(it) != topic)
+        {
+            self.write(path, content::encode_config(Some(config), topic));
         }
     }
 
@@ -418,7 +423,7 @@ impl<'a> SharedPlan<'a> {
                 if content::read_config(existing)?.is_empty() {
                     return Ok(());
                 }
-                self.write(&path, content::encode_config(None));
+                self.write(&path, content::encode_config(None, None));
             }
             (Some(_), None) => self.delete(&path),
             (_, Some(data)) => {

@@ -235,7 +235,7 @@ fn topic_znodes_use_kafka_json_format() {
     );
     assert_eq!(
         json("/config/topics/orders"),
-        serde_json::json!({"version": 1, "config": {}})
+        serde_json::json!({"version": 1, "config": {}, "topic_id": "AAAAAAAAAAAAAAAAAAAABw"})
     );
 }
 

@@ -201,10 +201,9 @@ pub(crate) fn plan_writes(
 impl PlanBuilder<'_> {
     fn write_configs(&mut self, change: &ImageChange<'_>) -> Result<(), String> {
         for (resource, keys) in &change.delta.configs {
-            let id_in = |image: &Image| image.topics().id_of(&resource.name);
             let is_topic = resource.resource_type == ConfigResourceType::TOPIC;
-            let id = id_in(change.after);
-            if is_topic && (id.is_none() || id != id_in(change.before)) {
+            let id = change.after.topic_of(resource);
+            if is_topic && (id.is_none() || id != change.before.topic_of(resource)) {
                 // The configuration was written or deleted together with the topic.
                 continue;
             }
@@ -216,7 +215,7 @@ impl PlanBuilder<'_> {
                 // Group IDs are often short-lived, so empty znodes would accumulate.
                 None if is_group => self.remove(path),
                 config if !is_shared(&path) => {
-                    self.create_or_set(path, content::encode_config(config));
+                    self.create_or_set(path, content::encode_config(config, None));
                 }
                 _ => self.write_config_keys(&path, resource, keys, change),
             }
@@ -238,7 +237,8 @@ impl PlanBuilder<'_> {
         config.retain(|key, _| !keys.contains(key));
         config.extend(after.into_iter().filter(|(key, _)| keys.contains(key)));
         self.shared.require_ancestors(path);
-        self.shared.write_config(path, &config);
+        let topic = change.after.topic_of(resource);
+        self.shared.write_config(path, &config, topic);
     }
 
     fn finish(mut self) -> WritePlan {
@@ -284,7 +284,7 @@ impl PlanBuilder<'_> {
             );
             let config = change.after.topic_config(name).cloned().unwrap_or_default();
             self.shared
-                .write_config(&paths::topic_config(name), &config);
+                .write_config(&paths::topic_config(name), &config, Some(topic.id));
         } else if change.incomplete_topic != Some(topic.id)
             && diff
                 .partitions
@@ -321,7 +321,7 @@ impl PlanBuilder<'_> {
         let path = paths::topic_config(name);
         if self.shared.config(&path).is_none() {
             let config = image.topic_config(name).cloned().unwrap_or_default();
-            self.shared.write_config(&path, &config);
+            self.shared.write_config(&path, &config, Some(topic.id));
         }
     }
 
