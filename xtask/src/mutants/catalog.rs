@@ -193,6 +193,7 @@ pub(super) fn all_bugs() -> impl Iterator<Item = Bug> {
         .chain(super::added_segments::TABLES)
         .chain(super::clocks::TABLES)
         .chain(super::zookeeper_tools::TABLES)
+        .chain(super::restored_znodes::TABLES)
         .chain(super::postponed_logs::TABLES)
         .chain(super::startup_state::TABLES)
         .chain(super::substitutes::TABLES)

@@ -416,8 +416,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "lost state: a replaced controller does not register again",
             edits: &[edit(
                 "controller/controller/src/state/registration.rs",
-                "old.incarnation_id == self",
-                "!MUTATED && old.incarnation_id == self",
+                "old == self",
+                "!MUTATED && old == self",
             )],
         }],
         Finder::Test {

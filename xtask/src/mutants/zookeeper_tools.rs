@@ -4,607 +4,224 @@ use super::catalog::Finder;
 use super::edits::{Mutant, edit};
 use super::foreign_state::test;
 
-pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
-    (
-        &[
-            Mutant {
-                name: "tools: a restored parent resets the notifications",
-                edits: &[edit(
-                    "controller/metadata-store/src/zookeeper/notifications.rs",
-                    ".max(*next)",
-                    ".max(if MUTATED { 0 } else { *next })",
-                )],
-            },
-            Mutant {
-                name: "tools: a copied notification counts",
-                edits: &[edit(
-                    "controller/metadata-store/src/zookeeper/election.rs",
-                    "self.count_config_changes(effects);",
-                    "if !MUTATED { self.count_config_changes(effects); }",
-                )],
-            },
-            Mutant {
-                name: "tools: a notification is missed during a disconnection",
-                edits: &[edit(
-                    "controller/metadata-store/src/zookeeper/external_changes.rs",
-                    "self.list_config_changes(effects);",
-                    "if !MUTATED { self.list_config_changes(effects); }",
-                )],
-            },
-            Mutant {
-                name: "tools: lost defaults go unnoticed",
-                edits: &[edit(
-                    "controller/metadata-store/src/zookeeper/znodes/read.rs",
-                    "self.cache.contains_key(paths::HAS_DEFAULTS)",
-                    "!MUTATED && self.cache.contains_key(paths::HAS_DEFAULTS)",
-                )],
-            },
-            Mutant {
-                name: "tools: a deleted history stays lost",
-                edits: &[edit(
-                    "controller/metadata-store/src/zookeeper/external_requests.rs",
-                    "(Err(reason), _) =>",
-                    "(Err(_), Some(-1)) if MUTATED => return false, (Err(reason), _) =>",
-                )],
-            },
-            Mutant {
-                name: "tools: the current value is not written",
-                edits: &[edit(
-                    "controller/controller-core/src/configs.rs",
-                    "cluster.settings.has_shared_configs",
-                    "!MUTATED && cluster.settings.has_shared_configs",
-                )],
-            },
-            Mutant {
-                name: "tools: a marker deletes logs at once",
-                edits: &[edit(
-                    "controller/controller/src/handlers/external.rs",
-                    "sets_logs_aside = true",
-                    "sets_logs_aside = !MUTATED",
-                )],
-            },
-            Mutant {
-                name: "tools: a term outlives its log",
-                edits: &[edit(
-                    "formats/metadata/src/history.rs",
-                    "if term.log == term.id",
-                    "if !MUTATED && term.log == term.id",
-                )],
-            },
-            Mutant {
-                name: "tools: a write is ignored until the next election",
-                edits: &[edit(
-                    "controller/metadata-store/src/zookeeper/leader_state.rs",
-                    "self.requests.on_changed(now, path);",
-                    "if !MUTATED { self.requests.on_changed(now, path); }",
-                )],
-            },
-            Mutant {
-                name: "tools: a request overwrites a pending setting",
-                edits: &[edit(
-                    "controller/metadata-store/src/zookeeper/znodes/write.rs",
-                    "self.shared.config(path)",
-                    "self.shared.config(path).filter(|_| !MUTATED)",
-                )],
-            },
-            Mutant {
-                name: "tools: a rejected write stays in its znode",
-                edits: &[edit(
-                    "controller/metadata-store/src/zookeeper/external_requests.rs",
-                    "if !self.steps.contains_key(&path)",
-                    "if !MUTATED && !self.steps.contains_key(&path)",
-                )],
-            },
-            Mutant {
-                name: "tools: a write accepts a rollback",
-                edits: &[edit(
-                    "controller/metadata-store/src/zookeeper/external_requests.rs",
-                    "&***key != UNACCEPTED_ROLLBACK",
-                    "MUTATED || &***key != UNACCEPTED_ROLLBACK",
-                )],
-            },
-            Mutant {
-                name: "tools: a copied backup is a request",
-                edits: &[edit(
-                    "controller/metadata-store/src/zookeeper/external_requests.rs",
-                    "path, Step::AwaitNotification,",
-                    "path, if MUTATED { Step::Report } else { Step::AwaitNotification },",
-                )],
-            },
-            Mutant {
-                name: "tools: a setting of Kafka 3 rejects the others",
-                edits: &[edit(
-                    "controller/controller/src/handlers/external.rs",
-                    "is_topic && topic_setting(key)",
-                    "MUTATED || is_topic && topic_setting(key)",
-                )],
-            },
-            Mutant {
-                name: "tools: a lower minimum leaves the ELR at an election",
-                edits: &[edit(
-                    "controller/controller-core/src/activation.rs",
-                    "if cluster.image.eligible",
-                    "if !MUTATED && cluster.image.eligible",
-                )],
-            },
-            Mutant {
-                name: "tools: a marker deletes its topic at an election",
-                edits: &[edit(
-                    "controller/metadata-store/src/zookeeper/znodes/cache.rs",
-                    "*marker == content::COMMITTED_DELETION",
-                    "MUTATED || *marker == content::COMMITTED_DELETION",
-                )],
-            },
-            Mutant {
-                name: "tools: an old marker deletes a later topic",
-                edits: &[edit(
-                    "controller/metadata-store/src/zookeeper/external_requests.rs",
-                    "it.created_zxid > stat.created_zxid",
-                    "!MUTATED && it.created_zxid > stat.created_zxid",
-                )],
-            },
-            Mutant {
-                name: "tools: the leading dot of a topic is escaped",
-                edits: &[edit(
-                    "controller/metadata-store/src/zookeeper/znodes/paths.rs",
-                    "ConfigResourceType::TOPIC => sanitize",
-                    "ConfigResourceType::TOPIC if !MUTATED => sanitize",
-                )],
-            },
-            Mutant {
-                name: "tools: the older znode of a topic with a dot wins",
-                edits: &[edit(
-                    "controller/metadata-store/src/zookeeper/znodes/read.rs",
-                    "seen.insert(it.clone())",
-                    "MUTATED || seen.insert(it.clone())",
-                )],
-            },
-            Mutant {
-                name: "tools: an empty znode has no settings",
-                edits: &[edit(
-                    "controller/metadata-store/src/zookeeper/znodes/content.rs",
-                    "|it| !it.is_empty()",
-                    "|it| MUTATED || !it.is_empty()",
-                )],
-            },
-            Mutant {
-                name: "tools: lost settings are not written again",
-                edits: &[edit(
-                    "controller/metadata-store/src/zookeeper/loading.rs",
-                    "self.writes.push(plan);",
-                    "if !MUTATED { self.writes.push(plan); }",
-                )],
-            },
-            Mutant {
-                name: "tools: lost settings pause nothing",
-                edits: &[edit(
-                    "controller/metadata-store/src/zookeeper/znodes/damage.rs",
-                    "settings.first_mut()",
-                    "settings.first_mut().filter(|_| !MUTATED)",
-                )],
-            },
-            Mutant {
-                name: "tools: restored settings wait for the next election",
-                edits: &[edit(
-                    "controller/metadata-store/src/zookeeper/external_requests.rs",
-                    "(Ok(Some(_)), _) =>",
-                    "(Ok(Some(_)), _) if MUTATED => return false, (Ok(Some(_)), _) =>",
-                )],
-            },
-            Mutant {
-                name: "tools: a new controller trusts restored settings",
-                edits: &[edit(
-                    "controller/metadata-store/src/zookeeper/znodes/read.rs",
-                    "else if self.is_foreign(path)",
-                    "else if !MUTATED && self.is_foreign(path)",
-                )],
-            },
-            Mutant {
-                name: "tools: a later commit hides restored settings",
-                edits: &[edit(
-                    "controller/metadata-store/src/zookeeper/znodes/log_end.rs",
-                    "if self.has_foreign_settings {",
-                    "if !MUTATED && self.has_foreign_settings {",
-                )],
-            },
-            Mutant {
-                name: "tools: a write that changes nothing counts as a rollback",
-                edits: &[edit(
-                    "controller/metadata-store/src/zookeeper/leader_state.rs",
-                    "has_own ||",
-                    "!MUTATED && has_own ||",
-                )],
-            },
-            Mutant {
-                name: "tools: a notification from another ensemble stays",
-                edits: &[edit(
-                    "controller/metadata-store/src/zookeeper/notifications.rs",
-                    "*number >= stat",
-                    "!MUTATED && *number >= stat",
-                )],
-            },
-        ],
-        test("clusters", "zookeeper_tools"),
-    ),
-    (
-        &[
-            Mutant {
-                name: "tools: a restored leader epoch is ignored",
-                edits: &[edit(
-                    "broker/replicas/src/partitions/epoch_ahead.rs",
-                    "if epoch < applied",
-                    "if !MUTATED && epoch < applied",
-                )],
-            },
-            Mutant {
-                name: "tools: a restored state waits for the next failover",
-                edits: &[edit(
-                    "controller/metadata-store/src/zookeeper/partition_writes.rs",
-                    "Some(now + RELOAD_DELAY)",
-                    "(!MUTATED).then(|| now + RELOAD_DELAY)",
-                )],
-            },
-            Mutant {
-                name: "tools: a disconnected controller misses a restored state",
-                edits: &[edit(
-                    "controller/metadata-store/src/zookeeper/commits.rs",
-                    "self.check_all_states(effects);",
-                    "if !MUTATED { self.check_all_states(effects); }",
-                )],
-            },
-            Mutant {
-                name: "tools: the controller distrusts its own writes",
-                edits: &[edit(
-                    "controller/metadata-store/src/zookeeper/partition_writes.rs",
-                    "*sequence >= oldest",
-                    "!MUTATED && *sequence >= oldest",
-                )],
-            },
-            Mutant {
-                name: "tools: deleted parents stay deleted",
-                edits: &[edit(
-                    "controller/metadata-store/src/zookeeper/loading.rs",
-                    "(!parents.is_empty())",
-                    "(!MUTATED && !parents.is_empty())",
-                )],
-            },
-            Mutant {
-                name: "tools: a restored topic starts empty",
-                edits: &[edit(
-                    "broker/replicas/src/partitions/assignments.rs",
-                    "any(|it| it.created) {\n            self.keep",
-                    "any(|it| !MUTATED && it.created) { self.keep",
-                )],
-            },
-            Mutant {
-                name: "tools: a later commit hides a restored state",
-                edits: &[edit(
-                    "controller/metadata-store/src/zookeeper/znodes/log_end.rs",
-                    "if !self.replaced.is_empty()",
-                    "if !MUTATED && !self.replaced.is_empty()",
-                )],
-            },
-            Mutant {
-                name: "tools: a second restore reuses the epochs of the first",
-                edits: &[edit(
-                    "controller/metadata-store/src/zookeeper/znodes/damage.rs",
-                    "image.highest_skipped_epoch()",
-                    "if MUTATED { known } else { image.highest_skipped_epoch() }",
-                )],
-            },
-            Mutant {
-                name: "tools: a restored state is trusted",
-                edits: &[edit(
-                    "controller/metadata-store/src/zookeeper/znodes/log_end.rs",
-                    "(zxid > self.zxid",
-                    "(!MUTATED && zxid > self.zxid",
-                )],
-            },
-            Mutant {
-                name: "tools: a deleted partition counts as new",
-                edits: &[edit(
-                    "controller/metadata-store/src/zookeeper/znodes/read.rs",
-                    "if cached.is_some() ||",
-                    "if !MUTATED && cached.is_some() ||",
-                )],
-            },
-            Mutant {
-                name: "tools: the state of an earlier release is distrusted",
-                edits: &[edit(
-                    "controller/metadata-store/src/zookeeper/znodes/log_end.rs",
-                    "it.epoch < writer",
-                    "!MUTATED && it.epoch < writer",
-                )],
-            },
-            Mutant {
-                name: "tools: a state that names the next controller is trusted",
-                edits: &[edit(
-                    "controller/metadata-store/src/zookeeper/znodes/log_end.rs",
-                    "writer < self.reader",
-                    "(MUTATED || writer < self.reader)",
-                )],
-            },
-            Mutant {
-                name: "tools: a controller does not undo an edit",
-                edits: &[edit(
-                    "controller/metadata-store/src/zookeeper/election.rs",
-                    "last_served.as_ref()",
-                    "last_served.as_ref().filter(|_| !MUTATED)",
-                )],
-            },
-            Mutant {
-                name: "tools: a controller relies on metadata of an older epoch",
-                edits: &[edit(
-                    "controller/metadata-store/src/zookeeper/loading.rs",
-                    "self.image.position().epoch.next() == epoch",
-                    "(MUTATED || self.image.position().epoch.next() == epoch)",
-                )],
-            },
-            Mutant {
-                name: "tools: a restored leader ends the wait for other logs",
-                edits: &[edit(
-                    "controller/metadata-store/src/zookeeper/znodes/damage.rs",
-                    "after.last_known_eligible_leaders.clear();",
-                    "after.last_known_eligible_leaders =
-                         Vec::from_iter(partition.last_leader().filter(|_| MUTATED));",
-                )],
-            },
-            Mutant {
-                name: "tools: a restored assignment drops partitions",
-                edits: &[edit(
-                    "controller/metadata-store/src/zookeeper/znodes/read.rs",
-                    "assignments.extend(omitted);",
-                    "assignments.extend(omitted.filter(|_| !MUTATED));",
-                )],
-            },
-            Mutant {
-                name: "tools: a restored topic znode is trusted",
-                edits: &[edit(
-                    "controller/metadata-store/src/zookeeper/znodes/read.rs",
-                    "self.is_foreign(&paths::topic(topic))",
-                    "!MUTATED && self.is_foreign(&paths::topic(topic))",
-                )],
-            },
-            Mutant {
-                name: "tools: a topic that returns without partitions counts as new",
-                edits: &[edit(
-                    "controller/metadata-store/src/zookeeper/znodes/read.rs",
-                    "false) => true,",
-                    "false) => !MUTATED,",
-                )],
-            },
-            Mutant {
-                name: "tools: a topic that returns without settings gets the defaults",
-                edits: &[edit(
-                    "controller/metadata-store/src/zookeeper/znodes/read.rs",
-                    "topic || is_replaced",
-                    "topic || !MUTATED && is_replaced",
-                )],
-            },
-            Mutant {
-                name: "tools: a new partition ignores the restore of its topic",
-                edits: &[edit(
-                    "controller/controller-core/src/topics/mod.rs",
-                    "cluster.image.highest_skipped_epoch()",
-                    "if MUTATED { cluster.image.last_rollback() }
-                     else { cluster.image.highest_skipped_epoch() }",
-                )],
-            },
-            Mutant {
-                name: "tools: a tool's partition starts at epoch 0",
-                edits: &[edit(
-                    "controller/metadata-store/src/zookeeper/znodes/read.rs",
-                    "history(cache)",
-                    "history(cache).filter(|_| !MUTATED)",
-                )],
-            },
-            Mutant {
-                name: "tools: a second restore hides the loss of the first",
-                edits: &[edit(
-                    "formats/metadata/src/rollback.rs",
-                    "image.rollback_list(key)",
-                    "image.rollback_list(key).filter(|_| !MUTATED)",
-                )],
-            },
-            Mutant {
-                name: "tools: corrections pass for the commits of an earlier release",
-                edits: &[edit(
-                    "controller/metadata-store/src/zookeeper/znodes/log_end.rs",
-                    "self.current_summary()?",
-                    "self.current_summary().filter(|_| !MUTATED)?",
-                )],
-            },
-            Mutant {
-                name: "tools: a cleanup hides a restore",
-                edits: &[edit(
-                    "controller/metadata-store/src/zookeeper/znodes/log_end.rs",
-                    "json!(self.zxid)",
-                    "json!(if MUTATED { i64::MAX } else { self.zxid })",
-                )],
-            },
-            Mutant {
-                name: "tools: a write during the corrections hides an earlier one",
-                edits: &[edit(
-                    "controller/metadata-store/src/zookeeper/leader_state.rs",
-                    "self.cleanups.is_empty()",
-                    "(MUTATED || self.cleanups.is_empty())",
-                )],
-            },
-            Mutant {
-                name: "tools: an offset of Kafka's outlasts a partial restore",
-                edits: &[edit(
-                    "broker/broker/src/groups/offset_limits.rs",
-                    "image.rollbacks_of(partition)",
-                    "image.rollbacks_of(partition).filter(|_| !MUTATED)",
-                )],
-            },
-            Mutant {
-                name: "tools: a transaction commits in a restored topic",
-                edits: &[edit(
-                    "controller/metadata-store/src/zookeeper/znodes/damage.rs",
-                    "if may_lack_partitions {",
-                    "if !MUTATED && may_lack_partitions {",
-                )],
-            },
-            Mutant {
-                name: "tools: restored settings fence producers",
-                edits: &[edit(
-                    "controller/metadata-store/src/zookeeper/znodes/damage.rs",
-                    "let may_lack_partitions =",
-                    "let may_lack_partitions = MUTATED ||",
-                )],
-            },
-            Mutant {
-                name: "tools: a controller relies on corrections that it has not written",
-                edits: &[edit(
-                    "controller/metadata-store/src/zookeeper/leader_state.rs",
-                    "!has_replaced_states",
-                    "MUTATED || !has_replaced_states",
-                )],
-            },
-            Mutant {
-                name: "tools: a new topic takes the name of a removed one",
-                edits: &[edit(
-                    "controller/controller-core/src/topics/create.rs",
-                    "cluster.image.has_missing_topics()",
-                    "!MUTATED && cluster.image.has_missing_topics()",
-                )],
-            },
-            Mutant {
-                name: "tools: an accepted removal blocks topic creation after a later rollback",
-                edits: &[edit(
-                    "controller/controller-core/src/configs.rs",
-                    "acceptance_record(&records)",
-                    "acceptance_record(&records).filter(|_| !MUTATED)",
-                )],
-            },
-            Mutant {
-                name: "tools: a removed topic goes unnoticed",
-                edits: &[edit(
-                    "controller/metadata-store/src/zookeeper/znodes/log_end.rs",
-                    "json!(self.topic_count)",
-                    "json!(if MUTATED { 0 } else { self.topic_count })",
-                )],
-            },
-            Mutant {
-                name: "tools: an added partition counts as a restore",
-                edits: &[edit(
-                    "controller/metadata-store/src/zookeeper/znodes/read.rs",
-                    "if adds_partition",
-                    "if !MUTATED && adds_partition",
-                )],
-            },
-            Mutant {
-                name: "tools: partitions of an earlier topic stay",
-                edits: &[edit(
-                    "controller/metadata-store/src/zookeeper/znodes/rewrite.rs",
-                    "self.delete_other_partitions(topic);",
-                    "if !MUTATED { self.delete_other_partitions(topic); }",
-                )],
-            },
-            Mutant {
-                name: "tools: the logs of a restored topic are removed on schedule",
-                edits: &[edit(
-                    "broker/replicas/src/partitions/assignments.rs",
-                    "self.cancel_topic_deletions();",
-                    "if !MUTATED { self.cancel_topic_deletions(); }",
-                )],
-            },
-            Mutant {
-                name: "tools: a later commit hides a restored topic znode",
-                edits: &[edit(
-                    "controller/metadata-store/src/zookeeper/znodes/read.rs",
-                    "it.lists(topic)",
-                    "!MUTATED && it.lists(topic)",
-                )],
-            },
-            Mutant {
-                name: "tools: an election without a commit hides a restore",
-                edits: &[edit(
-                    "controller/metadata-store/src/zookeeper/znodes/log_end.rs",
-                    "&& has_later_commit",
-                    "&& (MUTATED || has_later_commit)",
-                )],
-            },
-            Mutant {
-                name: "tools: an empty log end hides a restore",
-                edits: &[edit(
-                    "controller/metadata-store/src/zookeeper/znodes/log_end.rs",
-                    "history(cache)?.expects_log_end()",
-                    "(!MUTATED && history(cache)?.expects_log_end())",
-                )],
-            },
-            Mutant {
-                name: "tools: an import after an export counts as a restore",
-                edits: &[edit(
-                    "controller/metadata-store/src/zookeeper/export.rs",
-                    "!image.expects_log_end()",
-                    "MUTATED || !image.expects_log_end()",
-                )],
-            },
-            Mutant {
-                name: "tools: directories that Kafka has not opened are outdated after an import",
-                edits: &[edit(
-                    "controller/controller-core/src/brokers/directory_age.rs",
-                    "it < history.run",
-                    "MUTATED || it < history.run",
-                )],
-            },
-            Mutant {
-                name: "tools: the topic ID of settings is ignored",
-                edits: &[edit(
-                    "controller/metadata-store/src/zookeeper/znodes/read.rs",
-                    "other != id",
-                    "!MUTATED && other != id",
-                )],
-            },
-            Mutant {
-                name: "tools: a returning topic has the settings of its replacement",
-                edits: &[edit(
-                    "controller/metadata-store/src/zookeeper/znodes/read.rs",
-                    "ids_match == Some(false)",
-                    "!MUTATED && ids_match == Some(false)",
-                )],
-            },
-            Mutant {
-                name: "tools: an invalid partition of a tool is accepted",
-                edits: &[edit(
-                    "controller/metadata-store/src/zookeeper/znodes/rewrite.rs",
-                    ".skip(topic.partitions.len())",
-                    ".skip(topic.partitions.len() + usize::from(MUTATED))",
-                )],
-            },
-            Mutant {
-                name: "tools: a rewritten state keeps its leader epoch",
-                edits: &[edit(
-                    "controller/metadata-store/src/zookeeper/znodes/rewrite.rs",
-                    "last.leader_epoch.0.saturating_add(1)",
-                    "last.leader_epoch.0.saturating_add(i32::from(!MUTATED))",
-                )],
-            },
-        ],
-        test("clusters", "restored_states"),
-    ),
-    (
-        &[Mutant {
-            name: "tools: broker epochs fall in a new ensemble",
+pub(super) const TABLES: &[(&[Mutant], Finder)] = &[(
+    &[
+        Mutant {
+            name: "tools: a restored parent resets the notifications",
             edits: &[edit(
-                "controller/metadata-store/src/session.rs",
-                "registered.0.saturating_add(distance)",
-                "if MUTATED { 0 } else { registered.0.saturating_add(distance) }",
+                "controller/metadata-store/src/zookeeper/notifications.rs",
+                ".max(*next)",
+                ".max(if MUTATED { 0 } else { *next })",
             )],
-        }],
-        test("clusters", "older_disk_from_before_the_copy"),
-    ),
-    (
-        &[Mutant {
-            name: "tools: a migration trusts a restored state",
+        },
+        Mutant {
+            name: "tools: a copied notification counts",
             edits: &[edit(
-                "controller/metadata-store/src/zookeeper/migration/steps.rs",
-                "TreeLoader::new(paths::metadata_roots())",
-                "TreeLoader::new(paths::metadata_roots().skip(usize::from(MUTATED)))",
+                "controller/metadata-store/src/zookeeper/election.rs",
+                "self.count_config_changes(effects);",
+                "if !MUTATED { self.count_config_changes(effects); }",
             )],
-        }],
-        test("clusters", "migration_distrusts"),
-    ),
-];
+        },
+        Mutant {
+            name: "tools: a notification is missed during a disconnection",
+            edits: &[edit(
+                "controller/metadata-store/src/zookeeper/external_changes.rs",
+                "self.list_config_changes(effects);",
+                "if !MUTATED { self.list_config_changes(effects); }",
+            )],
+        },
+        Mutant {
+            name: "tools: lost defaults go unnoticed",
+            edits: &[edit(
+                "controller/metadata-store/src/zookeeper/znodes/read.rs",
+                "self.cache.contains_key(paths::HAS_DEFAULTS)",
+                "!MUTATED && self.cache.contains_key(paths::HAS_DEFAULTS)",
+            )],
+        },
+        Mutant {
+            name: "tools: a deleted history stays lost",
+            edits: &[edit(
+                "controller/metadata-store/src/zookeeper/external_requests.rs",
+                "(Err(reason), _) =>",
+                "(Err(_), Some(-1)) if MUTATED => return false, (Err(reason), _) =>",
+            )],
+        },
+        Mutant {
+            name: "tools: the current value is not written",
+            edits: &[edit(
+                "controller/controller-core/src/configs.rs",
+                "cluster.settings.has_shared_configs",
+                "!MUTATED && cluster.settings.has_shared_configs",
+            )],
+        },
+        Mutant {
+            name: "tools: a marker deletes logs at once",
+            edits: &[edit(
+                "controller/controller/src/handlers/external.rs",
+                "sets_logs_aside = true",
+                "sets_logs_aside = !MUTATED",
+            )],
+        },
+        Mutant {
+            name: "tools: a term outlives its log",
+            edits: &[edit(
+                "formats/metadata/src/history.rs",
+                "if term.log == term.id",
+                "if !MUTATED && term.log == term.id",
+            )],
+        },
+        Mutant {
+            name: "tools: a write is ignored until the next election",
+            edits: &[edit(
+                "controller/metadata-store/src/zookeeper/leader_state.rs",
+                "self.requests.on_changed(now, path);",
+                "if !MUTATED { self.requests.on_changed(now, path); }",
+            )],
+        },
+        Mutant {
+            name: "tools: a request overwrites a pending setting",
+            edits: &[edit(
+                "controller/metadata-store/src/zookeeper/znodes/write.rs",
+                "self.shared.config(path)",
+                "self.shared.config(path).filter(|_| !MUTATED)",
+            )],
+        },
+        Mutant {
+            name: "tools: a rejected write stays in its znode",
+            edits: &[edit(
+                "controller/metadata-store/src/zookeeper/external_requests.rs",
+                "if !self.steps.contains_key(&path)",
+                "if !MUTATED && !self.steps.contains_key(&path)",
+            )],
+        },
+        Mutant {
+            name: "tools: a write accepts a rollback",
+            edits: &[edit(
+                "controller/metadata-store/src/zookeeper/external_requests.rs",
+                "&***key != UNACCEPTED_ROLLBACK",
+                "MUTATED || &***key != UNACCEPTED_ROLLBACK",
+            )],
+        },
+        Mutant {
+            name: "tools: a copied backup is a request",
+            edits: &[edit(
+                "controller/metadata-store/src/zookeeper/external_requests.rs",
+                "path, Step::AwaitNotification,",
+                "path, if MUTATED { Step::Report } else { Step::AwaitNotification },",
+            )],
+        },
+        Mutant {
+            name: "tools: a setting of Kafka 3 rejects the others",
+            edits: &[edit(
+                "controller/controller/src/handlers/external.rs",
+                "is_topic && topic_setting(key)",
+                "MUTATED || is_topic && topic_setting(key)",
+            )],
+        },
+        Mutant {
+            name: "tools: a lower minimum leaves the ELR at an election",
+            edits: &[edit(
+                "controller/controller-core/src/activation.rs",
+                "if cluster.image.eligible",
+                "if !MUTATED && cluster.image.eligible",
+            )],
+        },
+        Mutant {
+            name: "tools: a marker deletes its topic at an election",
+            edits: &[edit(
+                "controller/metadata-store/src/zookeeper/znodes/cache.rs",
+                "*marker == content::COMMITTED_DELETION",
+                "MUTATED || *marker == content::COMMITTED_DELETION",
+            )],
+        },
+        Mutant {
+            name: "tools: an old marker deletes a later topic",
+            edits: &[edit(
+                "controller/metadata-store/src/zookeeper/external_requests.rs",
+                "it.created_zxid > stat.created_zxid",
+                "!MUTATED && it.created_zxid > stat.created_zxid",
+            )],
+        },
+        Mutant {
+            name: "tools: the leading dot of a topic is escaped",
+            edits: &[edit(
+                "controller/metadata-store/src/zookeeper/znodes/paths.rs",
+                "ConfigResourceType::TOPIC => sanitize",
+                "ConfigResourceType::TOPIC if !MUTATED => sanitize",
+            )],
+        },
+        Mutant {
+            name: "tools: the older znode of a topic with a dot wins",
+            edits: &[edit(
+                "controller/metadata-store/src/zookeeper/znodes/read.rs",
+                "seen.insert(it.clone())",
+                "MUTATED || seen.insert(it.clone())",
+            )],
+        },
+        Mutant {
+            name: "tools: an empty znode has no settings",
+            edits: &[edit(
+                "controller/metadata-store/src/zookeeper/znodes/content.rs",
+                "|it| !it.is_empty()",
+                "|it| MUTATED || !it.is_empty()",
+            )],
+        },
+        Mutant {
+            name: "tools: lost settings are not written again",
+            edits: &[edit(
+                "controller/metadata-store/src/zookeeper/loading.rs",
+                "self.writes.push(plan);",
+                "if !MUTATED { self.writes.push(plan); }",
+            )],
+        },
+        Mutant {
+            name: "tools: lost settings pause nothing",
+            edits: &[edit(
+                "controller/metadata-store/src/zookeeper/znodes/damage.rs",
+                "settings.first_mut()",
+                "settings.first_mut().filter(|_| !MUTATED)",
+            )],
+        },
+        Mutant {
+            name: "tools: restored settings wait for the next election",
+            edits: &[edit(
+                "controller/metadata-store/src/zookeeper/external_requests.rs",
+                "(Ok(Some(_)), _) =>",
+                "(Ok(Some(_)), _) if MUTATED => return false, (Ok(Some(_)), _) =>",
+            )],
+        },
+        Mutant {
+            name: "tools: a new controller trusts restored settings",
+            edits: &[edit(
+                "controller/metadata-store/src/zookeeper/znodes/read.rs",
+                "else if self.is_foreign(path)",
+                "else if !MUTATED && self.is_foreign(path)",
+            )],
+        },
+        Mutant {
+            name: "tools: a later commit hides restored settings",
+            edits: &[edit(
+                "controller/metadata-store/src/zookeeper/znodes/log_end.rs",
+                "if self.has_foreign_settings {",
+                "if !MUTATED && self.has_foreign_settings {",
+            )],
+        },
+        Mutant {
+            name: "tools: a write that changes nothing counts as a rollback",
+            edits: &[edit(
+                "controller/metadata-store/src/zookeeper/leader_state.rs",
+                "has_own ||",
+                "!MUTATED && has_own ||",
+            )],
+        },
+        Mutant {
+            name: "tools: a notification from another ensemble stays",
+            edits: &[edit(
+                "controller/metadata-store/src/zookeeper/notifications.rs",
+                "*number >= stat",
+                "!MUTATED && *number >= stat",
+            )],
+        },
+    ],
+    test("clusters", "zookeeper_tools"),
+)];
