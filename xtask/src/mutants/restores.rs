@@ -309,6 +309,14 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
                 )],
             },
             Mutant {
+                name: "restore: a leader adopts a segment that diverges after the gap",
+                edits: &[edit(
+                    "broker/replicas/src/tiering/adoption.rs",
+                    "|it| it.end_offset);",
+                    "|it| if MUTATED { it.start_offset } else { it.end_offset });",
+                )],
+            },
+            Mutant {
                 name: "restore: two uploads of one segment count as a conflict",
                 edits: &[edit(
                     "broker/replicas/src/tiering/adoption.rs",

@@ -88,7 +88,7 @@ impl TieredReplica<'_> {
     /// so no later overlap needs a comparison.
     async fn adopt_group(
         &self,
-        group: Group,
+        mut group: Group,
         conflict: &mut Option<TierProblem>,
         term: Term,
         lineage: &Lineage,
@@ -102,6 +102,8 @@ impl TieredReplica<'_> {
         if conflict.is_some() && group.len() > 1 {
             return Ok(());
         }
+        // A segment may differ from this log after the gap, where nothing was compared with it.
+        group.sort_by_key(|it| it.end_offset);
         for segment in group {
             if self.with_log(|log| log.should_adopt(&segment, lineage))? {
                 self.adopt(&segment, term, lineage).await?;

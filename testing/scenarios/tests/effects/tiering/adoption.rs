@@ -8,18 +8,25 @@ use super::*;
 
 const CATALOGUE_NODE: usize = 2;
 
-/// Uploads five records of `byte`. Also returns a backup of the catalogue that lacks them.
-fn upload(byte: u8) -> (Fixture, DiskCopy) {
+/// Writes a record for each byte of `values`. Also returns an earlier backup of the catalogue.
+fn write_records(values: &[u8], segment_size: (&str, &str)) -> (Fixture, DiskCopy) {
     let properties = format!("{PROPERTIES}{SHORT_LOCAL_LOG}");
     let mut fixture = Fixture::start_new(Layout::Separate(2), &properties);
     fixture.create_assigned_topic(REMOTE_LOG_METADATA, &[&[3]], &[]);
-    fixture.create_topic(TOPIC, 1, &[TIERED, SMALL_SEGMENTS]);
+    fixture.create_topic(TOPIC, 1, &[TIERED, segment_size]);
     fixture.run_for_secs(5);
     let backup = fixture.disk(CATALOGUE_NODE).copy();
-    for _ in 0..6 {
+    for &byte in values {
         let batch = single_record_batch(START_TIME_MS, &[byte; RECORD_BYTES]);
         assert_eq!(fixture.produce(TOPIC, batch).error_code, 0);
     }
+    fixture.run_for_secs(20);
+    (fixture, backup)
+}
+
+/// Starts a cluster with six segments, of which the first four are only remote.
+fn start() -> (Fixture, DiskCopy) {
+    let (mut fixture, backup) = write_records(b"aaaaaa", SMALL_SEGMENTS);
     wait_for_uploads(&mut fixture, 4, 5);
     (fixture, backup)
 }
@@ -32,12 +39,11 @@ fn restore_catalogue(fixture: &mut Fixture, backup: &DiskCopy) {
     fixture.run_for_secs(60);
 }
 
-/// Adds what a copy of the cluster has uploaded from offset 2 on, and returns its keys.
-fn add_segments_of_copy(fixture: &mut Fixture, byte: u8) -> Vec<String> {
-    let (copy, _) = upload(byte);
+/// Adds the segments that a copy of the cluster has uploaded at `offsets`, and returns their keys.
+fn add_segments(fixture: &mut Fixture, copy: &Fixture, offsets: &[i64]) -> Vec<String> {
     let mut keys = Vec::new();
-    for offset in 2..5 {
-        let log = log_object(&copy, offset);
+    for &offset in offsets {
+        let log = log_object(copy, offset);
         let name = log.trim_end_matches("log");
         let (directory, _) = name.rsplit_once('/').expect("a directory");
         let id = Uuid::from_u128(offset as u128);
@@ -68,23 +74,24 @@ fn assert_reads_own_records(fixture: &mut Fixture) {
 
 #[test]
 fn running_leader_catalogues_segments_again_after_restore() {
-    let (fixture, backup) = &mut upload(b'a');
+    let (fixture, backup) = &mut start();
     restore_catalogue(fixture, backup);
     assert_reads_own_records(fixture);
 }
 
 #[test]
 fn segment_that_was_uploaded_twice_is_catalogued() {
-    let (fixture, backup) = &mut upload(b'a');
-    add_segments_of_copy(fixture, b'a');
+    let (fixture, backup) = &mut start();
+    add_segments(fixture, &start().0, &[2, 3, 4]);
     restore_catalogue(fixture, backup);
     assert_reads_own_records(fixture);
 }
 
 #[test]
 fn segments_with_different_records_are_left_to_the_operator() {
-    let (fixture, backup) = &mut upload(b'a');
-    let keys = add_segments_of_copy(fixture, b'b');
+    let (fixture, backup) = &mut start();
+    let (copy, _) = write_records(b"aabbbb", SMALL_SEGMENTS);
+    let keys = add_segments(fixture, &copy, &[2, 3, 4]);
     restore_catalogue(fixture, backup);
     let values = [1, 2, 3].map(|offset| value_at(fixture, offset));
     assert_eq!(values, [Some(b'a'), None, None]);
@@ -95,4 +102,17 @@ fn segments_with_different_records_are_left_to_the_operator() {
     }
     assert_reads_own_records(fixture);
     assert!(!problems(fixture).contains("conflict"));
+}
+
+#[test]
+fn segment_that_differs_only_after_the_gap_is_not_preferred() {
+    let (fixture, backup) = &mut start();
+    let (copy, _) = write_records(b"aaaabbb", (SMALL_SEGMENTS.0, "35000"));
+    add_segments(fixture, &copy, &[3]);
+    restore_catalogue(fixture, backup);
+    ownership::take_store(fixture);
+    fixture.accept_rollback();
+    write_segments(fixture, TOPIC, 3);
+    wait_for_uploads(fixture, 7, 8);
+    assert_reads_own_records(fixture);
 }
