@@ -185,14 +185,10 @@ fn age_if_exchanged(
     if has_other_disks {
         return Some(DirectoryAge::Replaced(last_run));
     }
-    let is_older = if predecessor.epoch == BrokerEpoch::UNRECORDED {
-        // Kafka need not have run on this broker between an export and the import.
-        newest.is_some_and(|it| it < history.run)
-    } else if last_run == predecessor.epoch {
-        oldest.is_some_and(|it| it != predecessor.epoch)
-    } else {
+    let is_older = match last_run == predecessor.epoch {
+        true => oldest.is_some_and(|it| it != predecessor.epoch),
         // The predecessor may have stored its epoch in only some directories, or in none.
-        newest.is_some_and(|it| it != predecessor.epoch && it < last_run)
+        false => newest.is_some_and(|it| it != predecessor.epoch && it < last_run),
     };
     // The predecessor has replaced Kafka's traces with its own run.
     let predates_migration = history.describes(predecessor)
