@@ -322,11 +322,27 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
                 )],
             },
             Mutant {
-                name: "tools: directories that Kafka has not opened are outdated after an import",
+                name: "tools: an export hides a restore of all znodes",
                 edits: &[edit(
-                    "controller/controller-core/src/brokers/directory_age.rs",
-                    "it < history.run",
-                    "MUTATED || it < history.run",
+                    "controller/metadata-store/src/zookeeper/export.rs",
+                    "StampCheck::Contained",
+                    "StampCheck::Contained || MUTATED",
+                )],
+            },
+            Mutant {
+                name: "tools: an export hides a restore of some znodes",
+                edits: &[edit(
+                    "controller/metadata-store/src/zookeeper/export.rs",
+                    "|| has_damage",
+                    "|| !MUTATED && has_damage",
+                )],
+            },
+            Mutant {
+                name: "tools: a block of producer IDs includes the skipped ones",
+                edits: &[edit(
+                    "controller/metadata-store/src/zookeeper/znodes/content.rs",
+                    "(next - BLOCK_SIZE).max(0)",
+                    "if MUTATED { 0 } else { (next - BLOCK_SIZE).max(0) }",
                 )],
             },
             Mutant {

@@ -29,8 +29,11 @@ pub(crate) fn run(command: &ExportCommand, output: &Output) -> Result<(), Failur
         };
         for path in &config.log_dirs {
             match DirectoryExport::check(&OsDisk, path, &identity) {
-                Ok(directory) => directories.push(directory),
-                Err(error) => blockers.push(error),
+                Ok(directory) => match plan.check_stamp(directory.history_stamp()) {
+                    Ok(()) => directories.push(directory),
+                    Err(reason) => blockers.push(format!("{} {reason}", path.display())),
+                },
+                Err(error) => blockers.push(error.to_string()),
             }
         }
     }

@@ -57,7 +57,7 @@ pub(crate) fn restart_controller(fixture: &mut Fixture) {
     });
 }
 
-fn read_znodes(fixture: &mut Fixture) -> ZnodeTree {
+pub(crate) fn read_znodes(fixture: &mut Fixture) -> ZnodeTree {
     fixture.cluster.simulation.with_zookeeper(|zookeeper, _| {
         let paths = zookeeper.paths().into_iter();
         paths

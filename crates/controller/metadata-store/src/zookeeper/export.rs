@@ -6,14 +6,22 @@
 use std::collections::BTreeMap;
 
 use environment::Write;
-use metadata::{ConfigResource, ConfigResourceType, Image, PartitionRegistration, replay};
+use metadata::{
+    ConfigResource, ConfigResourceType, HistoryStamp, Image, PartitionRegistration, Position,
+    Record, StampCheck, Term, replay,
+};
+use types::Uuid;
 
 use super::chunks::split_by_size;
 use super::import::{ImportBlocker, ZnodeTree, plan_import};
-use super::znodes::{content, paths};
+use super::leader_state::log_start;
+use super::znodes::log_end::LogEnd;
+use super::znodes::{ReadContext, content, paths, read_tree_lenient};
 
 /// Kafka's code for the permission type that denies.
 const DENY: i8 = 2;
+const RESTORE_REMEDY: &str = "Kafka would use outdated leaders and settings: start the brokers \
+                              with Highwater, and run `highwater cluster accept-history`";
 
 #[derive(Clone, Debug)]
 pub struct ExportPlan {
@@ -23,6 +31,23 @@ pub struct ExportPlan {
     pub dropped: BTreeMap<&'static str, usize>,
     /// Writes that perform the export; each inner list is atomic. Empty if it is complete.
     pub writes: Vec<Vec<Write>>,
+    /// The image with the term of a next controller, or `None` if ZooKeeper has no history.
+    history: Option<Image>,
+}
+
+impl ExportPlan {
+    /// Fails if the stamp of a log directory shows that it or ZooKeeper was restored.
+    pub fn check_stamp(&self, stamp: Option<&str>) -> Result<(), String> {
+        let Some(stamp) = stamp.and_then(HistoryStamp::parse) else {
+            return Ok(());
+        };
+        match &self.history {
+            Some(history) if history.check_stamp(stamp) == StampCheck::Contained => Ok(()),
+            _ => Err(format!(
+                "was restored, or is newer than ZooKeeper. {RESTORE_REMEDY}"
+            )),
+        }
+    }
 }
 
 /// Validates `tree` and plans its export. On failure, returns all problems found.
@@ -34,14 +59,18 @@ pub fn plan_export(tree: &ZnodeTree) -> Result<ExportPlan, Vec<ImportBlocker>> {
     }
     let plan = plan_import(&readable)?;
     let (mut writes, mut blockers) = (Vec::new(), ignored_denials(&plan.image));
-    if plan.image.has_unaccepted_rollback() {
-        let reason = "Kafka would resume retention with settings that may be outdated: start the \
-                      brokers with Highwater, and run `highwater cluster accept-history`";
+    let context = ReadContext::new(&readable, plan.controller_epoch.next());
+    // After the handover, the export's own writes look like those of a restore.
+    let has_damage =
+        plan.image.expects_log_end() && !read_tree_lenient(&readable, &context).0.damage.is_empty();
+    if plan.image.has_unaccepted_rollback() || has_damage {
         blockers.push(ImportBlocker {
-            path: paths::BROKER_DEFAULTS.to_owned(),
-            reason: reason.to_owned(),
+            path: "/".to_owned(),
+            reason: format!("znodes were restored or edited. {RESTORE_REMEDY}"),
         });
     }
+    writes.extend(handover_write(tree, &plan.image));
+    writes.extend(producer_id_write(tree, &plan.image));
     for topic in plan.image.topics().iter() {
         for (index, partition) in topic.partitions.iter() {
             if !partition.in_sync.is_empty() && !partition.has_no_complete_replica() {
@@ -72,7 +101,6 @@ pub fn plan_export(tree: &ZnodeTree) -> Result<ExportPlan, Vec<ImportBlocker>> {
     if !blockers.is_empty() {
         return Err(blockers);
     }
-    writes.extend(handover_write(tree, &plan.image));
     // The marker goes first, so that no Highwater broker starts on the remains. Children sort after
     // their parents.
     let mut own = Vec::from_iter(tree.keys().rev().filter(|path| is_highwater_znode(path)));
@@ -83,9 +111,42 @@ pub fn plan_export(tree: &ZnodeTree) -> Result<ExportPlan, Vec<ImportBlocker>> {
     }));
     Ok(ExportPlan {
         dropped: count_dropped(&plan.image),
+        history: with_next_term(&plan.image, &context),
         cluster_id: plan.cluster_id,
         image: plan.image,
         writes: split_by_size(writes),
+    })
+}
+
+fn with_settings(image: &Image, settings: &[Record]) -> Image {
+    let Position { epoch, offset } = image.position();
+    let (after, _) = replay(image, offset + 1, epoch, settings).expect("settings always apply");
+    after
+}
+
+/// Adds the term that says where the last one has ended. Returns `None` if there is no last one.
+fn with_next_term(image: &Image, context: &ReadContext) -> Option<Image> {
+    let term = Term {
+        id: Uuid::ZERO,
+        log: Uuid::ZERO,
+        start: Position {
+            epoch: context.epoch,
+            offset: log_start(context.epoch),
+        },
+        previous_end: context.log_end.as_ref().and_then(LogEnd::position),
+    };
+    (image.stamp()).map(|_| with_settings(image, &image.term_records(term)))
+}
+
+/// Returns the write that stores a block of producer IDs, if the znode is empty or outdated. Kafka
+/// allocates no IDs while it is empty.
+fn producer_id_write(tree: &ZnodeTree, image: &Image) -> Option<Write> {
+    let (data, _) = tree.get(paths::PRODUCER_IDS)?;
+    let next = image.next_producer_id().0.max(1);
+    (content::read_producer_ids(data).ok()? < Some(next)).then(|| Write::Set {
+        path: paths::PRODUCER_IDS.to_owned(),
+        data: content::encode_producer_ids(-1, next),
+        version: None,
     })
 }
 
@@ -96,8 +157,7 @@ fn handover_write(tree: &ZnodeTree, image: &Image) -> Option<Write> {
         return None;
     }
     let resource = ConfigResource::internal();
-    let (position, record) = (image.position(), image.handover_record());
-    let (after, _) = replay(image, position.offset + 1, position.epoch, &[record]).ok()?;
+    let after = with_settings(image, &[image.handover_record()]);
     Some(Write::Set {
         path: paths::config(&resource)?,
         data: content::encode_config(after.config(&resource), None),
@@ -227,6 +287,17 @@ mod tests {
             blockers[0].reason.contains("accept-history"),
             "{blockers:?}"
         );
+    }
+
+    #[test]
+    fn export_fills_empty_block_of_producer_ids() {
+        let mut tree = stopped_cluster(&[1]);
+        put_znode(&mut tree, paths::PRODUCER_IDS, "");
+        for write in plan_export(&tree).expect("no blockers").writes.concat() {
+            apply(&mut tree, &write);
+        }
+        let next = content::read_producer_ids(&tree[paths::PRODUCER_IDS].0);
+        assert_eq!(next, Ok(Some(1)));
     }
 
     #[test]

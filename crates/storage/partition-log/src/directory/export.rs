@@ -6,7 +6,7 @@ use environment::Disk;
 
 use super::LogDirectory;
 use super::controller_epoch::CONTROLLER_EPOCH_FILE;
-use super::history::HISTORY_FILE;
+use super::history::{HISTORY_FILE, read_stamp};
 use super::identity::{ClusterIdentity, META_PROPERTIES_FILE};
 use super::last_run::LAST_RUN_FILE;
 use super::pending_registration::PENDING_REGISTRATION;
@@ -23,6 +23,7 @@ use crate::text_files::{find_property, write_properties};
 pub struct DirectoryExport {
     path: PathBuf,
     identity: ClusterIdentity,
+    stamp: Option<String>,
 }
 
 impl DirectoryExport {
@@ -71,7 +72,14 @@ impl DirectoryExport {
         Ok(Self {
             path: path.to_owned(),
             identity: identity.clone(),
+            stamp: read_stamp(disk, path)?,
         })
+    }
+
+    /// Returns the stamp that [`Self::apply`] deletes.
+    #[must_use]
+    pub fn history_stamp(&self) -> Option<&str> {
+        self.stamp.as_deref()
     }
 
     /// Rewrites `meta.properties`, and deletes the files that would be outdated at a later import.

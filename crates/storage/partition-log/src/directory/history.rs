@@ -104,7 +104,7 @@ fn checksum(stamp: &str) -> String {
 }
 
 /// Returns `None` if the file is missing or corrupt. A wrong stamp would look like a rollback.
-fn read_stamp(disk: &dyn Disk, directory: &Path) -> Result<Option<String>, LogError> {
+pub(super) fn read_stamp(disk: &dyn Disk, directory: &Path) -> Result<Option<String>, LogError> {
     let content = read_if_present(disk, &directory.join(HISTORY_FILE))?.unwrap_or_default();
     let text = String::from_utf8_lossy(&content);
     let is_intact = |stamp: &&str| find_property(&text, "crc") == Some(&*checksum(stamp));

@@ -1,7 +1,34 @@
-//! After an import, ZooKeeper has no log end. That must neither look like a restore, nor hide one.
+//! An export and an import must neither look like a restore, nor hide one.
+
+use metadata_store::plan_export;
+use partition_log::{ClusterIdentity, DirectoryExport};
 
 use super::*;
-use crate::znodes::{export, import};
+use crate::restored_transactions::begin;
+use crate::znodes::{self, import, read_znodes};
+
+/// Does what `cluster export-zookeeper` does. Returns `None` if that is rejected.
+fn export(fixture: &mut Fixture) -> Option<()> {
+    let plan = plan_export(&read_znodes(fixture)).ok()?;
+    let mut directories = Vec::new();
+    for member in 0..4 {
+        let identity = ClusterIdentity {
+            cluster_id: Some(plan.cluster_id.clone()),
+            node_id: broker_id(member),
+        };
+        let directory = DirectoryExport::check(&fixture.disk(member), "/data".as_ref(), &identity);
+        let directory = directory.expect("a clean shutdown");
+        plan.check_stamp(directory.history_stamp()).ok()?;
+        directories.push(directory);
+    }
+    znodes::export(fixture);
+    for (member, directory) in directories.iter().enumerate() {
+        directory
+            .apply(&fixture.disk(member))
+            .expect("a working disk");
+    }
+    Some(())
+}
 
 fn stop_cluster(fixture: &mut Fixture) {
     (0..4).rev().for_each(|member| fixture.stop_node(member));
@@ -18,7 +45,7 @@ fn import_after_an_export_is_no_rollback() {
     let fixture = &mut start(1, zookeeper_setups().next().unwrap());
     for _ in 0..2 {
         stop_cluster(fixture);
-        export(fixture);
+        export(fixture).unwrap();
         import(fixture);
         // As an earlier release leaves it.
         put(fixture, "/highwater", "");
@@ -48,7 +75,7 @@ fn import_without_an_export_is_a_rollback() {
 fn restore_of_a_backup_from_before_the_first_start_is_a_rollback() {
     let fixture = &mut start(1, zookeeper_setups().next().unwrap());
     stop_cluster(fixture);
-    export(fixture);
+    export(fixture).unwrap();
     import(fixture);
     let backup = back_up_topics_and_extras(fixture);
     recover(fixture);
@@ -63,4 +90,38 @@ fn restore_of_a_backup_from_before_the_first_start_is_a_rollback() {
     fixture.run_for_secs(30);
     assert!(has_unaccepted_rollback(fixture));
     assert_recovers_with(fixture, &[0, 1]);
+}
+
+#[test]
+fn export_is_rejected_until_a_restore_is_accepted() {
+    for case in ["all", "topic", "declared"] {
+        let fixture = &mut start(1, zookeeper_setups().next().unwrap());
+        let (all, topic) = (fixture.back_up_zookeeper(), back_up(fixture, &BOTH_ROOTS));
+        fixture.stop_node(1);
+        write(fixture, 1);
+        [3, 2, 0].into_iter().for_each(|it| fixture.stop_node(it));
+        fixture.run_for_secs(30);
+        match case {
+            "all" => fixture.restore_zookeeper(&all),
+            "topic" => restore(fixture, &topic, false),
+            _ => fixture.declare_restore(2),
+        }
+        assert_eq!(export(fixture), None, "{case}");
+        recover(fixture);
+        fixture.accept_rollback();
+        stop_cluster(fixture);
+        assert_eq!(export(fixture), Some(()), "{case}");
+    }
+}
+
+#[test]
+fn block_of_producer_ids_has_the_size_that_kafka_uses() {
+    let fixture = &mut start(1, zookeeper_setups().next().unwrap());
+    fixture.create_assigned_topic("__transaction_state", &[&[2, 3]], &[]);
+    begin(fixture, TOPIC);
+    let data = read(fixture, "/latest_producer_id_block").unwrap();
+    let json: serde_json::Value = serde_json::from_str(&data).unwrap();
+    let [start, end] = ["block_start", "block_end"]
+        .map(|name| json[name].as_str().unwrap().parse::<i64>().unwrap());
+    assert_eq!(end - start, 999, "{data}");
 }

@@ -476,8 +476,11 @@ pub(crate) fn read_config_notification(data: &[u8]) -> ParseResult<String> {
 pub(crate) const COMMITTED_DELETION: Bytes =
     Bytes::from_static(br#"{"version":1,"committed":true}"#);
 
-/// Encodes `/latest_producer_id_block`.
-pub(crate) fn encode_producer_ids(broker: i32, first: i64, next: i64) -> Bytes {
+/// Encodes `/latest_producer_id_block`. The block omits skipped IDs, because Kafka fails if its
+/// size exceeds 32 bits.
+pub(crate) fn encode_producer_ids(broker: i32, next: i64) -> Bytes {
+    const BLOCK_SIZE: i64 = 1_000;
+    let first = (next - BLOCK_SIZE).max(0);
     json_bytes(&json!({
         "version": 1,
         "broker": broker,

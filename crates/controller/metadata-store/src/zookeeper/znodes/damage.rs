@@ -53,6 +53,13 @@ impl Damage {
         Vec::from_iter(writes.map(|write| vec![write].into()))
     }
 
+    pub(crate) fn is_empty(&self) -> bool {
+        self.replaced_states.is_empty()
+            && self.missing_topics == 0
+            && self.lost_configs.is_empty()
+            && !self.has_foreign_settings
+    }
+
     pub(crate) fn has_replaced_states(&self) -> bool {
         !self.replaced_states.is_empty()
     }

@@ -586,7 +586,7 @@ fn producer_ids_are_not_reused_if_kafka_znode_is_lost_or_stale() {
     fixture.commit(&[block(2_000).into()]);
     let path = "/latest_producer_id_block";
     let (newest, _) = fixture.tree.get(path).expect("it is there");
-    let older = content::encode_producer_ids(1, 0, 1_000);
+    let older = content::encode_producer_ids(1, 1_000);
     let next = |data: Option<bytes::Bytes>| {
         let mut cache = fixture.cache();
         cache.remove(path);
@@ -604,7 +604,7 @@ fn producer_ids_are_not_reused_if_kafka_znode_is_lost_or_stale() {
         assert_eq!(next(data), [expected.clone().into()]);
     }
     // Another process has allocated more IDs in the meantime.
-    let more = next(Some(content::encode_producer_ids(2, 2_000, 5_000)));
+    let more = next(Some(content::encode_producer_ids(2, 5_000)));
     let expected = ProducerIdsRecord {
         next_producer_id: 5_000,
         ..expected

@@ -385,9 +385,8 @@ impl PlanBuilder<'_> {
             Record::ProducerIds(record) => Some(record.broker_id),
             _ => None,
         });
-        let first = change.before.next_producer_id().0;
         let next = change.after.next_producer_id().0;
-        let data = content::encode_producer_ids(last.unwrap_or(-1), first, next);
+        let data = content::encode_producer_ids(last.unwrap_or(-1), next);
         self.create_or_set(paths::PRODUCER_IDS.to_owned(), data);
         let backup = content::encode_next_producer_id(next);
         self.create_or_set(paths::NEXT_PRODUCER_ID.to_owned(), backup);
