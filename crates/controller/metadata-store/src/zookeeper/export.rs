@@ -101,8 +101,8 @@ pub fn plan_export(tree: &ZnodeTree) -> Result<ExportPlan, Vec<ImportBlocker>> {
     if !blockers.is_empty() {
         return Err(blockers);
     }
-    // The marker goes first, so that no Highwater broker starts on the remains. Children sort after
-    // their parents.
+    // The marker is deleted first, so that no Highwater broker starts on the remains. Children sort
+    // after their parents.
     let mut own = Vec::from_iter(tree.keys().rev().filter(|path| is_highwater_znode(path)));
     own.sort_by_key(|path| *path != paths::COMMIT);
     writes.extend(own.into_iter().map(|path| Write::Delete {
