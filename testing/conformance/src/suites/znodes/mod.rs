@@ -22,7 +22,7 @@ const TIMEOUT: Duration = Duration::from_secs(60);
 /// first.
 const KILLED_BROKER: i32 = 2;
 
-pub const INTENDED_DIFFERENCES: [IntendedDifference; 7] = [
+pub const INTENDED_DIFFERENCES: [IntendedDifference; 9] = [
     IntendedDifference {
         step: "",
         path: "/config/brokers/-1",
@@ -33,12 +33,24 @@ pub const INTENDED_DIFFERENCES: [IntendedDifference; 7] = [
     IntendedDifference {
         step: "",
         path: "/latest_producer_id_block",
-        field: "block_end",
-        allows: |kafka, ours| {
-            let id = |value: &serde_json::Value| value.as_str()?.parse::<i64>().ok();
-            id(kafka).is_some_and(|it| (it..1 << 53).contains(&id(ours).unwrap_or(-1)))
-        },
+        field: "block_start",
+        allows: is_higher_producer_id,
         reason: "producer IDs start from the clock, so that none is reused after a restore",
+    },
+    IntendedDifference {
+        step: "",
+        path: "/latest_producer_id_block",
+        field: "block_end",
+        allows: is_higher_producer_id,
+        reason: "as for the start of the block",
+    },
+    IntendedDifference {
+        step: "",
+        path: "/config/topics/*",
+        field: "topic_id",
+        allows: |kafka, ours| kafka.is_null() && ours.is_string(),
+        reason: "the settings name their topic, so that a restored topic does not inherit those of \
+                 another with the same name",
     },
     IntendedDifference {
         step: "",
@@ -85,6 +97,11 @@ pub const INTENDED_DIFFERENCES: [IntendedDifference; 7] = [
         reason: "as for the ISR: a replica that has shut down is not a leader",
     },
 ];
+
+fn is_higher_producer_id(kafka: &serde_json::Value, ours: &serde_json::Value) -> bool {
+    let id = |value: &serde_json::Value| value.as_str()?.parse::<i64>().ok();
+    id(kafka).is_some_and(|it| (it..1 << 53).contains(&id(ours).unwrap_or(-1)))
+}
 
 /// A cluster, and the ZooKeeper shell that reads its znodes.
 struct Fixture<'a> {
