@@ -59,12 +59,8 @@ fn import_after_an_export_is_no_rollback() {
 fn import_without_an_export_is_a_rollback() {
     let fixture = &mut start(1, zookeeper_setups().next().unwrap());
     stop_cluster(fixture);
-    for (path, _) in back_up_prefixes(fixture, &["/highwater".into()])
-        .iter()
-        .rev()
-    {
-        delete(fixture, path);
-    }
+    let own = back_up_prefixes(fixture, &["/highwater".into()]);
+    delete_znodes(fixture, &own);
     import(fixture);
     recover(fixture);
     assert!(has_unaccepted_rollback(fixture));
@@ -82,9 +78,8 @@ fn restore_of_a_backup_from_before_the_first_start_is_a_rollback() {
     fixture.stop_node(1);
     write(fixture, 1);
     [2, 3, 0].into_iter().for_each(|it| fixture.stop_node(it));
-    for (path, _) in back_up_topics_and_extras(fixture).iter().rev() {
-        delete(fixture, path);
-    }
+    let current = back_up_topics_and_extras(fixture);
+    delete_znodes(fixture, &current);
     restore(fixture, &backup, false);
     fixture.start_node(0);
     fixture.run_for_secs(30);

@@ -69,6 +69,25 @@ fn group_skips_no_record_of_the_new_partition() {
     }
 }
 
+fn start_with_coordinator() -> Fixture {
+    let setup = zookeeper_setups().next().expect("a setup");
+    let mut fixture = start_ledger(1, setup, "transaction.state.log.min.isr=1\n");
+    fixture.create_assigned_topic("__transaction_state", &[&[2]], &[]);
+    fixture
+}
+
+/// Opens a transaction in the topic `other`, stops all nodes, and deletes the znodes of [`TOPIC`].
+/// Returns a backup of them that lacks a partition, and the producer ID.
+fn remove_topic_during_transaction(fixture: &mut Fixture) -> (Backup, i64) {
+    fixture.create_assigned_topic("other", &[&[3]], &[]);
+    let backup = back_up(fixture, &BOTH_ROOTS);
+    add_partition(fixture, &REPLICAS.map(|it| broker_id(it).0));
+    let producer = begin(fixture, "other");
+    (0..4).for_each(|member| fixture.stop_node(member));
+    delete_all(fixture, &BOTH_ROOTS);
+    (backup, producer)
+}
+
 #[test]
 fn transaction_cannot_commit_after_a_partition_may_have_been_lost() {
     let changes: [fn(&mut Fixture, &Backup); 4] = [
@@ -81,15 +100,8 @@ fn transaction_cannot_commit_after_a_partition_may_have_been_lost() {
         |it, _| delete(it, &format!("/config/topics/{TOPIC}")),
     ];
     for change in changes {
-        let setup = zookeeper_setups().next().unwrap();
-        let fixture = &mut start_ledger(1, setup, "transaction.state.log.min.isr=1\n");
-        fixture.create_assigned_topic("__transaction_state", &[&[2]], &[]);
-        fixture.create_assigned_topic("other", &[&[3]], &[]);
-        let backup = back_up(fixture, &BOTH_ROOTS);
-        add_partition(fixture, &REPLICAS.map(|it| broker_id(it).0));
-        let producer = begin(fixture, "other");
-        (0..4).for_each(|member| fixture.stop_node(member));
-        delete_all(fixture, &BOTH_ROOTS);
+        let fixture = &mut start_with_coordinator();
+        let (backup, producer) = remove_topic_during_transaction(fixture);
         change(fixture, &backup);
         fixture.start_nodes();
         fixture.run_for_secs(20);
@@ -101,19 +113,12 @@ fn transaction_cannot_commit_after_a_partition_may_have_been_lost() {
 
 #[test]
 fn transaction_cannot_commit_although_the_first_correction_has_failed() {
-    let setup = zookeeper_setups().next().unwrap();
-    let fixture = &mut start_ledger(1, setup, "transaction.state.log.min.isr=1\n");
-    fixture.create_assigned_topic("__transaction_state", &[&[2]], &[]);
-    fixture.create_assigned_topic("other", &[&[3]], &[]);
-    let backup = back_up(fixture, &BOTH_ROOTS);
-    add_partition(fixture, &REPLICAS.map(|it| broker_id(it).0));
-    let producer = begin(fixture, "other");
-    (0..4).for_each(|member| fixture.stop_node(member));
-    delete_all(fixture, &BOTH_ROOTS);
+    let fixture = &mut start_with_coordinator();
+    let (backup, producer) = remove_topic_during_transaction(fixture);
     restore(fixture, &backup, false);
     fixture.start_node(0);
     run_until(fixture, |it| it.find_image().is_some());
-    // The new version fails the controller's first write, and it is elected again.
+    // Raising the znode's version makes the first write fail. The same node is then reelected.
     let epoch = read(fixture, "/controller_epoch").unwrap();
     put(fixture, "/controller_epoch", &epoch);
     fixture.run_for_secs(20);
@@ -125,9 +130,7 @@ fn transaction_cannot_commit_although_the_first_correction_has_failed() {
 
 #[test]
 fn transaction_commits_after_a_rollback_of_only_settings() {
-    let setup = zookeeper_setups().next().unwrap();
-    let fixture = &mut start_ledger(1, setup, "transaction.state.log.min.isr=1\n");
-    fixture.create_assigned_topic("__transaction_state", &[&[2]], &[]);
+    let fixture = &mut start_with_coordinator();
     let producer = begin(fixture, TOPIC);
     delete(fixture, &format!("/config/topics/{TOPIC}"));
     restart_controller(fixture);

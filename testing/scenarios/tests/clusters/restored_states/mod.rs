@@ -49,14 +49,19 @@ fn back_up_prefixes(fixture: &mut Fixture, prefixes: &[String]) -> Backup {
 }
 
 fn delete_all(fixture: &mut Fixture, roots: &[&str]) {
-    for (path, _) in back_up(fixture, roots).iter().rev() {
+    let znodes = back_up(fixture, roots);
+    delete_znodes(fixture, &znodes);
+}
+
+fn delete_znodes(fixture: &mut Fixture, znodes: &Backup) {
+    for (path, _) in znodes.iter().rev() {
         delete(fixture, path);
     }
 }
 
 fn restore(fixture: &mut Fixture, backup: &Backup, deletes_first: bool) {
-    for (path, _) in backup.iter().rev().filter(|_| deletes_first) {
-        delete(fixture, path);
+    if deletes_first {
+        delete_znodes(fixture, backup);
     }
     backup
         .iter()
