@@ -186,7 +186,7 @@ impl SegmentExport {
         while let Some(batch) = scan.next(base, expected)? {
             let batch = batch.map_err(|invalid| corrupt(expected, invalid.reason))?;
             let header = batch.header();
-            (self.check_header(header, expected)).map_err(|it| corrupt(expected, it.into()))?;
+            (self.check_header(header)).map_err(|it| corrupt(expected, it.into()))?;
             segment.index_batch(header, &config);
             visit(batch.bytes());
             expected = header.next_offset();
@@ -210,12 +210,11 @@ impl SegmentExport {
         })
     }
 
-    /// Checks the fields that a batch's checksum does not cover.
-    fn check_header(&self, header: &BatchHeader, expected: Offset) -> Result<(), &'static str> {
+    /// Checks the fields that a batch's checksum does not cover. A gap before the batch is valid,
+    /// because Kafka may have copied a compacted log. A raised offset overlaps what follows.
+    fn check_header(&self, header: &BatchHeader) -> Result<(), &'static str> {
         let epoch = self.epochs.epoch_for_offset(header.last_offset());
-        if header.next_offset() > self.offsets.end
-            || (header.base_offset > expected && !self.may_have_gaps)
-        {
+        if header.next_offset() > self.offsets.end {
             Err("a batch has the wrong base offset")
         } else if epoch.is_some_and(|epoch| epoch != header.leader_epoch) {
             Err("a batch has the wrong leader epoch")
