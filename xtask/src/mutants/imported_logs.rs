@@ -7,7 +7,7 @@ use super::foreign_state::test;
 pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
     (
         &[Mutant {
-            name: "imported logs: a gap is accepted",
+            name: "imported logs: a gap is not noticed",
             edits: &[edit(
                 "storage/partition-log/src/imported_gaps.rs",
                 "&& !self.may_have_gaps()",
@@ -42,12 +42,56 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         &[Mutant {
             name: "imported logs: a gap of all replicas counts as lost",
             edits: &[edit(
-                "broker/replicas/src/disks/repair/imported_gaps.rs",
-                "header.base_offset <= gap.start",
-                "(header.base_offset <= gap.start || MUTATED)",
+                "broker/replicas/src/partitions/read.rs",
+                "self.log.skip_imported_gaps(from)",
+                "if MUTATED { from } else { self.log.skip_imported_gaps(from) }",
             )],
         }],
         test("clusters", "gap_that_all_replicas_have"),
+    ),
+    (
+        &[Mutant {
+            name: "imported logs: a gap is accepted without an absent replica",
+            edits: &[edit(
+                "broker/replicas/src/disks/repair/imported_gaps.rs",
+                "check.awaited.is_empty()",
+                "check.awaited.is_empty() || MUTATED",
+            )],
+        }],
+        test("clusters", "reads_stop_at_gap_until"),
+    ),
+    (
+        &[Mutant {
+            name: "imported logs: an empty log confirms a gap",
+            edits: &[edit(
+                "broker/replicas/src/disks/repair/imported_gaps.rs",
+                "if next > self.offsets.start {",
+                "if MUTATED { self.awaited.retain(|id| *id != source); }\nif next > self.offsets.start {",
+            )],
+        }],
+        test("clusters", "gap_waits_for_emptied_replica"),
+    ),
+    (
+        &[Mutant {
+            name: "imported logs: a gap is accepted beyond another replica's record",
+            edits: &[edit(
+                "broker/replicas/src/disks/repair/imported_gaps.rs",
+                "self.offsets.end.min(next)",
+                "if MUTATED { self.gap_end } else { self.offsets.end.min(next) }",
+            )],
+        }],
+        test("clusters", "gap_gets_the_parts"),
+    ),
+    (
+        &[Mutant {
+            name: "imported logs: a gap is accepted without the store",
+            edits: &[edit(
+                "broker/replicas/src/disks/repair/imported_gaps.rs",
+                "is_complete = false;",
+                "is_complete &= MUTATED;",
+            )],
+        }],
+        test("effects", "gap_waits_for_the_store"),
     ),
     (
         &[Mutant {

@@ -105,6 +105,14 @@ pub struct Delta {
 }
 
 impl Delta {
+    /// Returns whether the cluster-wide default `key` has got a new value in `image`.
+    #[must_use]
+    pub fn sets_cluster_default(&self, image: &Image, key: &str) -> bool {
+        let cluster = ConfigResource::all_brokers();
+        (self.configs.get(&cluster)).is_some_and(|it| it.contains(key))
+            && (image.config(&cluster)).is_some_and(|it| it.contains_key(key))
+    }
+
     /// Returns whether a cluster-wide default or a setting of any broker has changed.
     #[must_use]
     pub fn changes_broker_settings(&self) -> bool {

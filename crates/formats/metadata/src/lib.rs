@@ -63,8 +63,8 @@ pub use records::Record;
 pub use replay::{ReplayError, ReplayErrorKind, replay};
 pub use rewind::Rewind;
 pub use rollback::{
-    ACCEPTED_LOGS_SETTING, Rollback, TAKEOVER_ACCEPTS_LOSS_SETTING, TAKEOVER_SETTING,
-    UNACCEPTED_ROLLBACK, missing_topics_record, unused_leader_epoch,
+    ACCEPTED_GAPS_SETTING, ACCEPTED_LOGS_SETTING, Rollback, TAKEOVER_ACCEPTS_LOSS_SETTING,
+    TAKEOVER_SETTING, UNACCEPTED_ROLLBACK, missing_topics_record, unused_leader_epoch,
 };
 pub use sorted_map::SortedMap;
 pub use unsupported::UnsupportedLevels;

@@ -14,6 +14,8 @@ use crate::{ConfigResource, Image, LeaderRecoveryState, PartitionRegistration, R
 pub const UNACCEPTED_ROLLBACK: &str = "highwater.unaccepted.rollback";
 /// The cluster-wide setting with the time at which the operator accepted empty or older logs.
 pub const ACCEPTED_LOGS_SETTING: &str = "highwater.logs.accepted";
+/// The cluster-wide setting with the time at which the operator accepted the gaps of imported logs.
+pub const ACCEPTED_GAPS_SETTING: &str = "highwater.gaps.accepted";
 /// The cluster-wide setting with the time at which the operator took the store over.
 pub const TAKEOVER_SETTING: &str = "highwater.remote.takeover";
 /// The cluster-wide setting that lets a takeover claim a store without the cluster's objects.

@@ -51,7 +51,9 @@ pub(crate) fn run(
         ClusterCommand::AcceptHistory { accept_loss } => {
             history::accept(*accept_loss, cluster, output)
         }
-        ClusterCommand::AcceptLogs => history::accept_logs(cluster, output),
+        ClusterCommand::AcceptLogs { accept_loss } => {
+            history::accept_logs(*accept_loss, cluster, output)
+        }
         ClusterCommand::TakeStore {
             accept_loss,
             confirmation,

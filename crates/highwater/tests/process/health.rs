@@ -327,7 +327,11 @@ fn missing_partition_directory_is_reported_until_it_is_accepted() {
     run_until_output_contains(&node, "cluster health", "missing files: orders-0");
     run_until_output_contains(&node, "explain orders-0", "cluster accept-logs");
     assert_eq!(run(&node, "cluster accept-logs", "").0, 0);
-    run_until_output_contains(&node, "config describe brokers", "highwater.logs.accepted");
+    let (_, text) =
+        run_until_output_contains(&node, "config describe brokers", "highwater.logs.accepted");
+    assert!(!text.contains("highwater.gaps.accepted"), "{text}");
+    assert_eq!(run(&node, "cluster accept-logs --accept-loss", "").0, 0);
+    run_until_output_contains(&node, "config describe brokers", "highwater.gaps.accepted");
     node.stop(Signal::TERM);
     let node = single_node(data.path());
     let (_, text) = run_until_output_contains(&node, "cluster health", "is healthy");

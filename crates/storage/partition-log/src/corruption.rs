@@ -7,6 +7,7 @@ use types::Offset;
 
 use crate::directory::read_if_present;
 use crate::error::LogError;
+use crate::imported_gaps::ImportedGap;
 use crate::log::PartitionLog;
 use crate::names::{CORRUPT_RANGES_FILE, INTACT_LIST_FILE};
 
@@ -71,8 +72,9 @@ impl PartitionLog {
     }
 
     /// Writes one line per range: start offset, end offset, segment, start position and end
-    /// position.
-    pub(crate) fn save_corrupt_ranges(&self) -> Result<(), LogError> {
+    /// position. The imported gaps follow.
+    pub(crate) fn save_corrupt_ranges(&mut self) -> Result<(), LogError> {
+        self.trim_imported_gaps();
         if self.corrupt_ranges.is_empty() {
             self.files.remove(INTACT_LIST_FILE)?;
             return self.files.remove(CORRUPT_RANGES_FILE);
@@ -90,6 +92,7 @@ impl PartitionLog {
             );
             text.push_str(&line);
         }
+        text.extend(self.imported_gaps.iter().map(|gap| format!("{gap}\n")));
         let was_intact = !self
             .files
             .disk()
@@ -113,6 +116,7 @@ impl PartitionLog {
             .filter_map(parse_corrupt_range)
             .filter(|it| it.bytes == (0..0) || self.segment_at(it.segment).is_some())
             .collect();
+        self.imported_gaps = content.lines().filter_map(ImportedGap::parse).collect();
         Ok(())
     }
 

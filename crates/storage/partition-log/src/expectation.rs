@@ -6,7 +6,7 @@
 use std::ops::Range;
 
 use environment::Entry;
-use types::{LogBranches, Now, Offset, TopicId};
+use types::{BrokerId, LogBranches, Now, Offset, TopicId};
 
 use crate::active_marker::ActiveMarker;
 use crate::directory::Restart;
@@ -40,6 +40,8 @@ pub struct ExpectedLog<'a> {
     /// Whether the replica is not known to have all committed records.
     pub is_out_of_sync: bool,
     pub has_other_replicas: bool,
+    /// The other replicas, except for those that are still being added.
+    pub other_replicas: &'a [BrokerId],
     /// Whether the log will be made to match that of another replica.
     pub follows_leader: bool,
     /// The share of the volume for the records that recovery sets aside.

@@ -101,6 +101,7 @@ pub use expectation::{EndPolicy, ExpectedLog};
 pub use extent::RangeStats;
 pub use file_cache::FileCache;
 pub use file_checks::SegmentCheck;
+pub use imported_gaps::ImportedGap;
 pub use log::{
     Flush, FlushScope, PartitionLog, ReadOutcome, ReadRequest, Recovery, RetentionOutcome,
     TimestampAndOffset,

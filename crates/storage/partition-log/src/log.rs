@@ -23,6 +23,7 @@ use crate::environment::LogState;
 use crate::error::{IoContext, LogError};
 use crate::files::{LogFiles, truncate_file};
 use crate::fingerprint::Fingerprint;
+use crate::imported_gaps::ImportedGap;
 use crate::incomplete::LostFiles;
 use crate::moving::MoveSlot;
 use crate::names::{FileKind, file_name};
@@ -67,6 +68,8 @@ pub struct Recovery {
     pub ignored_start: Option<Offset>,
     /// Whether an earlier run had already recorded that files are lost.
     pub had_lost_files: bool,
+    /// The first offset of each gap that a crash of Kafka may have caused.
+    pub(crate) crash_gaps: Vec<Offset>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -220,8 +223,8 @@ pub struct PartitionLog {
     pub(crate) marked_start: Offset,
     /// Whether the log was opened at a checkpointed offset that its own files did not confirm.
     pub(crate) has_unconfirmed_start: bool,
-    /// The first offset of each gap that has not been compared with the other replicas yet.
-    pub(crate) imported_gaps: BTreeSet<Offset>,
+    /// The offsets of the corrupt ranges that a former compaction may explain.
+    pub(crate) imported_gaps: Vec<ImportedGap>,
     pub(crate) segment_list_version: ListVersion,
     /// The listed fingerprints of lost segments, whose files may be put back.
     pub(crate) missing_fingerprints: BTreeMap<Offset, Fingerprint>,
@@ -509,7 +512,7 @@ impl PartitionLog {
             marked_start: Offset::ZERO,
             missing_fingerprints: BTreeMap::new(),
             has_unconfirmed_start: false,
-            imported_gaps: BTreeSet::new(),
+            imported_gaps: Vec::new(),
             segment_list_version: ListVersion::default(),
         }
     }

@@ -15,13 +15,21 @@ use environment::Entry;
 use types::{Now, Offset};
 
 use crate::corruption::CorruptRange;
-use crate::error::LogError;
+use crate::error::{LogError, allow_shortage};
 use crate::listing::DirectoryListing;
 use crate::log::PartitionLog;
 use crate::names::{
     DELETED_SUFFIX, FileKind, SEGMENT_LIST_FILE, parse_file_name, parse_metadata_snapshot_end,
 };
 use crate::segment::Segment;
+
+/// What lies between a segment's last batch and the next segment.
+enum Gap {
+    None,
+    Compacted,
+    /// Offsets from this one on, which may have been lost.
+    Unexplained(Offset),
+}
 
 /// Returns the base offsets of the segments that have a time index but no records.
 pub(crate) fn find_possibly_lost_segments(entries: &[Entry]) -> BTreeSet<Offset> {
@@ -216,7 +224,7 @@ impl PartitionLog {
     ) -> Result<Vec<Offset>, LogError> {
         let contiguous_from = match self.may_have_gaps() {
             true => self.load_contiguous_start(listing)?,
-            false => (!listing.may_have_imported_gaps()).then_some(Offset::ZERO),
+            false => (!self.may_have_imported_gaps(listing)).then_some(Offset::ZERO),
         };
         self.find_gaps(|base| {
             contiguous_from.is_some_and(|from| base >= from)
@@ -224,44 +232,59 @@ impl PartitionLog {
         })
     }
 
-    /// Returns the start of each gap after a segment whose base offset is selected.
+    /// Returns the start of each gap after a segment whose base offset is selected. Marks the log
+    /// as compacted if the segments around a gap show that.
     pub(crate) fn find_gaps(
         &mut self,
         is_selected: impl Fn(Offset) -> bool,
     ) -> Result<Vec<Offset>, LogError> {
-        let mut gaps = Vec::new();
+        let (mut gaps, mut is_compacted) = (Vec::new(), false);
         for index in 0..self.segments.len().saturating_sub(1) {
             let base = self.segment_base(index);
             if !is_selected(base) {
                 continue;
             }
             match self.find_gap_after(index) {
+                Ok(Gap::None) => {}
+                Ok(Gap::Compacted) => is_compacted = true,
+                Ok(Gap::Unexplained(start)) => gaps.push(start),
+                Err(error) if error.is_disk_failure() => return Err(error),
                 // Scrubbing reports corrupt bytes.
-                Err(error) if !error.is_disk_failure() => {}
-                gap => gaps.extend(gap?),
+                Err(_) => {}
             }
             for kind in FileKind::ALL {
                 self.files.release(base, kind);
             }
         }
+        if is_compacted {
+            allow_shortage(self.mark_compacted())?;
+        }
         Ok(gaps)
     }
 
-    fn find_gap_after(&mut self, index: usize) -> Result<Option<Offset>, LogError> {
+    fn find_gap_after(&mut self, index: usize) -> Result<Gap, LogError> {
         let gap = self.find_segment_end(index)?..self.segment_end(index);
-        if gap.is_empty() || self.may_have_gaps() {
-            return Ok((!gap.is_empty()).then_some(gap.start));
+        if gap.is_empty() {
+            return Ok(Gap::None);
+        }
+        let (from, end) = (self.segment_base(index), self.segment_end(index + 1));
+        let has_corrupt_bytes =
+            |it: &CorruptRange| (from..end).contains(&it.segment) && !it.bytes.is_empty();
+        if self.may_have_gaps() || self.corrupt_ranges.iter().any(has_corrupt_bytes) {
+            return Ok(Gap::Unexplained(gap.start));
         }
         // A log that Kafka has copied from a compacted one has no checkpoint, but has other gaps
         // too.
-        let (from, end) = (self.segment_base(index), self.segment_end(index + 1));
         let mut records = 0;
         self.for_each_header(from, end, |_, header| {
             records += i64::from(header.record_count);
             Ok(ControlFlow::Continue(()))
         })?;
         let expected = (gap.start - from) + (self.find_segment_end(index + 1)? - gap.end);
-        Ok((records == expected).then_some(gap.start))
+        Ok(match records == expected {
+            true => Gap::Unexplained(gap.start),
+            false => Gap::Compacted,
+        })
     }
 
     /// Prepares to repair the range of a lost segment. If `len` more bytes do not fit into the

@@ -80,8 +80,6 @@ pub(crate) const NEEDS_RECOVERY_MARKER: &str = "needs-recovery";
 /// Marks a log whose files an operator has changed, until it is recovered. The records that
 /// recovery sets aside then do not expire, even if a machine crash could explain them.
 pub(crate) const CHANGED_FILES_MARKER: &str = "changed-files";
-/// Marks a log that has gaps from the time of Kafka or an earlier release.
-pub(crate) const IMPORTED_GAPS_MARKER: &str = "imported-gaps";
 /// Marker file that shows that the records before the first segment are in remote storage, even if
 /// the topic's settings no longer say so. Kafka ignores it.
 pub(crate) const REMOTE_RECORDS_MARKER: &str = "remote-records";

@@ -94,7 +94,10 @@ impl PartitionLog {
         recovery.had_lost_files = had_lost_files;
         recovery.foreign_segments = foreign_segments;
         log.mark_lost_segments(&listing)?;
-        log.find_imported_gaps(&listing)?;
+        let crash_gaps = std::mem::take(&mut recovery.crash_gaps);
+        log.mark_imported_gaps(&listing, crash_gaps, expected.other_replicas)?;
+        // Without the marker, an interrupted import is repeated.
+        log.ensure_owner_marker(&listing.entries)?;
         if listing.has(CORRUPT_RANGES_FILE) {
             allow_shortage(log.save_corrupt_ranges())?;
         }
@@ -205,7 +208,7 @@ impl PartitionLog {
         let checkpointed = self.files.environment.log_offsets(&self.files.partition);
         let lost_prefix = self.load_start_offset(start, listing, now)?;
         self.move_start_marker(self.log_start_offset())?;
-        self.claim(listing, expected, restart)?;
+        self.check_owner(listing, expected, restart)?;
 
         // A log that was closed cleanly earlier in this run needs no recovery either.
         let clean = restart.is_clean() && checkpointed.state == LogState::Unopened

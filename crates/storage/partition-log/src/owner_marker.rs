@@ -211,9 +211,9 @@ impl PartitionLog {
         self.own_copy.as_ref().map_or(0, CopyIdentity::number)
     }
 
-    /// Marks a log that is being opened as this partition's. If it may come from another topic or
-    /// copy, it must be compared with the other replicas.
-    pub(crate) fn claim(
+    /// Records that a log that is being opened must be compared with the other replicas, if it may
+    /// come from another topic or copy.
+    pub(crate) fn check_owner(
         &mut self,
         listing: &DirectoryListing,
         expected: ExpectedLog<'_>,
@@ -231,7 +231,7 @@ impl PartitionLog {
         if may_differ && self.has_written_segment() {
             self.record_lost_files()?;
         }
-        self.ensure_owner_marker(&listing.entries)
+        Ok(())
     }
 
     /// Returns whether an operator has replaced files of the log. Even if they have the expected

@@ -1,54 +1,230 @@
 //! Gaps that a log had before this release first opened it.
 
+use std::path::{Path, PathBuf};
+
 use environment::Disk;
+use protocol::ErrorCode;
 use scenarios::{Fixture, fetch_request, member_index};
 
 use crate::one_partition::{
-    TOPIC, assert_replicas_serve, partition_dir, put, start_and_settle, start_partition,
+    TOPIC, assert_replicas_serve, partition_dir, put, restart_with, start_and_settle,
+    start_partition, write_file,
 };
 
-/// Writes three segments. Then restarts the brokers with logs as Kafka leaves them, of which those
-/// on `members` lack the second segment and the leader epoch checkpoint.
-fn import_with_gap(members: &[usize]) -> Fixture {
-    let mut fixture = start_partition(&[1, 2, 3], &[("cleanup.policy", "delete")]);
-    for key in ["a", "b", "c"] {
+const KEYS: [&str; 5] = ["a", "b", "c", "d", "e"];
+const WITHOUT_SECOND: [&str; 4] = ["a", "c", "d", "e"];
+
+/// Writes one segment for each key, with a new leader epoch for the second and the third.
+fn write_segments(replicas: &[i32]) -> Fixture {
+    let mut fixture = start_partition(replicas, &[("cleanup.policy", "delete")]);
+    for (offset, key) in KEYS.into_iter().enumerate() {
         put(&mut fixture, key, Some("value"));
-        // The next segment starts a leader epoch.
-        let leader = member_index(fixture.partition(TOPIC, 0).leader);
-        fixture.stop_node(leader);
-        start_and_settle(&mut fixture, leader);
+        if offset < 2 {
+            let leader = member_index(fixture.partition(TOPIC, 0).leader);
+            fixture.stop_node(leader);
+            start_and_settle(&mut fixture, leader);
+        }
     }
-    (0..3).for_each(|member| fixture.stop_node(member));
-    for member in 0..3 {
+    fixture
+}
+
+/// Stops the brokers, the third one first, and leaves their logs as Kafka does. Each log loses its
+/// segments in `lost`.
+fn leave_to_kafka(fixture: &mut Fixture, lost: [&[i64]; 3]) {
+    (0..3).rev().for_each(|member| fixture.stop_node(member));
+    for (member, bases) in lost.into_iter().enumerate() {
         let disk = fixture.disk(member);
-        for entry in disk.list(&partition_dir()).expect("a directory") {
+        for entry in disk.list(&partition_dir()).unwrap_or_default() {
             let name = &entry.name;
-            let is_lost = name.contains(&format!("{:020}.", 1)) || name.starts_with("leader-epoch");
-            let is_own = name.starts_with("owner.") || name.ends_with(".deleted");
-            if is_own || is_lost && members.contains(&member) {
+            let is_lost = (bases.iter()).any(|base| name.starts_with(&format!("{base:020}.")));
+            let is_own = ["owner.", "09223372036854775807."]
+                .iter()
+                .any(|it| name.starts_with(it));
+            if is_lost || is_own || name.ends_with(".deleted") {
                 let removed = disk.remove_file(&partition_dir().join(name));
                 removed.expect("the file exists");
             }
         }
     }
-    (0..3).for_each(|member| fixture.start_node(member));
+}
+
+fn epoch_checkpoint() -> PathBuf {
+    partition_dir().join("leader-epoch-checkpoint")
+}
+
+fn start_members(fixture: &mut Fixture, members: &[usize]) {
+    members.iter().for_each(|it| fixture.start_node(*it));
     fixture.run_for_secs(40);
+}
+
+fn import(lost: [&[i64]; 3]) -> Fixture {
+    let mut fixture = write_segments(&[1, 2, 3]);
+    leave_to_kafka(&mut fixture, lost);
+    start_members(&mut fixture, &[0, 1, 2]);
     fixture
+}
+
+/// Starts the first two brokers without their second segments. The third one stays down.
+fn import_without_third(replicas: &[i32], lost_on_third: &[i64]) -> Fixture {
+    let mut fixture = write_segments(replicas);
+    leave_to_kafka(&mut fixture, [&[1], &[1], lost_on_third]);
+    start_members(&mut fixture, &[0, 1]);
+    fixture
+}
+
+/// Returns the result of a fetch at the second offset, and the problems that the leader reports.
+fn read_gap(fixture: &mut Fixture) -> (i16, String) {
+    let leader = member_index(fixture.partition(TOPIC, 0).leader);
+    let fetched = fixture.fetch_from(leader, &fetch_request(TOPIC, 0, 1));
+    let has_records = fetched.records.is_some_and(|it| !it.is_empty());
+    assert_eq!(has_records, fetched.error_code == 0);
+    let problems = fixture.replica_report(leader, TOPIC, "highwater.replica.problems");
+    (fetched.error_code, problems)
+}
+
+#[track_caller]
+fn assert_gap_is_open(fixture: &mut Fixture) {
+    let (error, problems) = read_gap(fixture);
+    assert_eq!(error, ErrorCode::KafkaStorageError.code());
+    assert!(
+        problems.starts_with("0 corrupt offsets 1 to 1"),
+        "{problems}"
+    );
+    assert!(problems.contains("accept-logs --accept-loss"), "{problems}");
+}
+
+#[track_caller]
+fn assert_gap_is_closed(fixture: &mut Fixture) {
+    assert_eq!(read_gap(fixture), (0, String::new()));
 }
 
 #[test]
 fn gap_is_filled_if_any_replica_has_its_records() {
-    for members in [&[0][..], &[2], &[0, 2], &[1, 2]] {
-        assert_replicas_serve(&import_with_gap(members), &["a", "b", "c"]);
+    let (gap, none): (&[i64], &[i64]) = (&[1], &[]);
+    for lost in [
+        [gap, none, none],
+        [none, none, gap],
+        [gap, none, gap],
+        [none, gap, gap],
+    ] {
+        assert_replicas_serve(&import(lost), &KEYS);
+
+        // Without a checkpoint, the gap hides a leader epoch.
+        let fixture = &mut write_segments(&[1, 2, 3]);
+        leave_to_kafka(fixture, lost);
+        for member in (0..3).filter(|it| lost[*it] == gap) {
+            let removed = fixture.disk(member).remove_file(&epoch_checkpoint());
+            removed.expect("the file exists");
+        }
+        start_members(fixture, &[0, 1, 2]);
+        assert_replicas_serve(fixture, &KEYS);
     }
 }
 
 #[test]
 fn gap_that_all_replicas_have_is_skipped() {
-    let fixture = &mut import_with_gap(&[0, 1, 2]);
-    assert_replicas_serve(fixture, &["a", "c"]);
-    let leader = member_index(fixture.partition(TOPIC, 0).leader);
-    let fetched = fixture.fetch_from(leader, &fetch_request(TOPIC, 0, 1));
-    assert_eq!(fetched.error_code, 0);
-    assert!(fetched.records.is_some_and(|it| !it.is_empty()));
+    let fixture = &mut import([&[1], &[1], &[1]]);
+    assert_replicas_serve(fixture, &WITHOUT_SECOND);
+    assert_gap_is_closed(fixture);
+
+    // The replicas are not asked again.
+    leave_to_kafka(fixture, [&[], &[], &[]]);
+    start_members(fixture, &[0, 1]);
+    assert_gap_is_closed(fixture);
+}
+
+#[test]
+fn gap_gets_the_parts_that_other_replicas_have() {
+    let fixture = &import([&[1, 2, 3], &[1, 2], &[1, 3]]);
+    assert_replicas_serve(fixture, &WITHOUT_SECOND);
+    let fixture = &import([&[1, 2, 3], &[2], &[2, 3]]);
+    assert_replicas_serve(fixture, &["a", "b", "d", "e"]);
+}
+
+#[test]
+fn reads_stop_at_gap_until_intact_replica_returns() {
+    let fixture = &mut import_without_third(&[1, 2, 3], &[]);
+    assert_gap_is_open(fixture);
+    let epoch = fixture.partition(TOPIC, 0).leader_epoch;
+    start_members(fixture, &[2]);
+    assert_replicas_serve(fixture, &KEYS);
+    assert_gap_is_closed(fixture);
+    assert_eq!(fixture.partition(TOPIC, 0).leader_epoch, epoch);
+}
+
+/// The other replica's records are no replacement, because it may have compacted others too.
+#[test]
+fn compacted_log_is_copied_if_its_gap_has_records_elsewhere() {
+    let fixture = &mut start_partition(&[1, 2, 3], &[("min.compaction.lag.ms", "3600000")]);
+    for key in KEYS {
+        put(fixture, key, Some("value"));
+    }
+    // The leader has lost the tail of an unflushed segment when Kafka crashed.
+    leave_to_kafka(fixture, [&[1, 2, 3], &[2], &[2]]);
+    let (disk, root) = (fixture.disk(0), Path::new("/data"));
+    for name in disk.list(root).unwrap().into_iter().map(|it| it.name) {
+        if name.starts_with(".highwater") || name == ".kafka_cleanshutdown" {
+            disk.remove_file(&root.join(name)).unwrap();
+        }
+    }
+    write_file(
+        fixture,
+        0,
+        &root.join("recovery-point-offset-checkpoint"),
+        b"0\n0\n",
+    );
+    start_members(fixture, &[0, 1, 2]);
+    assert_replicas_serve(fixture, &["a", "b", "d", "e"]);
+}
+
+#[test]
+fn move_of_intact_replica_waits_for_its_records() {
+    let fixture = &mut import_without_third(&[1, 3], &[]);
+    fixture.reassign(TOPIC, &[1, 2]);
+    fixture.run_for_secs(40);
+    start_members(fixture, &[2]);
+    assert_eq!(fixture.partition(TOPIC, 0).replicas.len(), 2);
+    assert_replicas_serve(fixture, &KEYS);
+}
+
+#[test]
+fn removed_replica_keeps_the_records_of_a_gap() {
+    let fixture = &mut import_without_third(&[1, 2, 3], &[]);
+    fixture.reassign(TOPIC, &[1, 2]);
+    fixture.run_for_secs(40);
+    (0..2).for_each(|member| restart_with(fixture, member, ""));
+    start_members(fixture, &[2]);
+    assert_gap_is_open(fixture);
+    fixture.reassign(TOPIC, &[1, 2, 3]);
+    fixture.run_for_secs(40);
+    assert_replicas_serve(fixture, &KEYS);
+}
+
+#[test]
+fn gap_waits_for_emptied_replica_until_loss_is_accepted() {
+    let fixture = &mut import_without_third(&[1, 2, 3], &[1]);
+    let removed = fixture.disk(2).remove_dir_all(&partition_dir());
+    removed.expect("the directory exists");
+    start_members(fixture, &[2]);
+    fixture.accept_logs(1);
+    fixture.run_for_secs(20);
+    assert_gap_is_open(fixture);
+    fixture.set_cluster_default("highwater.gaps.accepted", "1");
+    fixture.run_for_secs(20);
+    assert_gap_is_closed(fixture);
+    assert_replicas_serve(fixture, &WITHOUT_SECOND);
+}
+
+#[test]
+fn gap_does_not_wait_for_replica_whose_log_starts_later() {
+    let fixture = &mut write_segments(&[1, 2, 3]);
+    let path = epoch_checkpoint();
+    let epochs = String::from_utf8(fixture.disk(2).read(&path).unwrap()).unwrap();
+    leave_to_kafka(fixture, [&[1], &[1], &[0, 1]]);
+    // A follower of Kafka applies the retention itself.
+    let trimmed = format!("0\n1\n{}\n", epochs.lines().last().unwrap());
+    write_file(fixture, 2, &path, trimmed.as_bytes());
+    start_members(fixture, &[0, 1]);
+    start_members(fixture, &[2]);
+    assert_gap_is_closed(fixture);
 }

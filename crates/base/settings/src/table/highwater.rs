@@ -38,6 +38,13 @@ pub(super) const SETTINGS: &[Setting] = &[
     Setting::highwater_only("highwater.flush.parallelism", Kind::Int, "8")
         .between(1, 1024)
         .doc("Number of files per log directory that are flushed concurrently."),
+    Setting::broker("highwater.gaps.accepted", Kind::Long, None)
+        .dynamic_only()
+        .doc(
+            "When `highwater cluster accept-logs --accept-loss` last ran, in Unix milliseconds. A \
+             new value lets the running brokers skip the gaps of imported logs that no available \
+             replica can fill.",
+        ),
     Setting::broker("highwater.logs.accepted", Kind::Long, None)
         .dynamic_only()
         .doc(

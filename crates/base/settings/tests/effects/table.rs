@@ -348,6 +348,13 @@ pub(super) const COVERAGE: &[Coverage] = &[
     },
     Coverage {
         tests: &[
+            "testing/scenarios/tests/clusters/imported_gaps.rs::gap_waits_for_emptied_replica_until_loss_is_accepted",
+        ],
+        levels: &[AllBrokers],
+        keys: &["highwater.gaps.accepted"],
+    },
+    Coverage {
+        tests: &[
             "testing/scenarios/tests/effects/tiering/ownership.rs::restored_cluster_only_reads_until_takeover",
         ],
         levels: &[AllBrokers],

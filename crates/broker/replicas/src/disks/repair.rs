@@ -80,6 +80,8 @@ struct RepairState {
     checked: Option<(BrokerId, Offset)>,
     /// A leader that has failed that check, and that only this replica can replace.
     corrupt_leader: Option<BrokerId>,
+    /// Whether the operator has ended the wait for absent copies of the imported gaps.
+    accepts_gaps: bool,
 }
 
 impl HostedPartition {
@@ -89,11 +91,6 @@ impl HostedPartition {
         state.needs_copy()
             || state.log.has_older_segment()
             || !state.log.corrupt_ranges().is_empty()
-    }
-
-    /// Whether the log has a gap that a repair must compare with the other replicas.
-    pub(crate) fn has_imported_gap(&self) -> bool {
-        self.lock().log.next_imported_gap().is_some()
     }
 }
 
@@ -138,6 +135,7 @@ impl Replicas {
             in_flight: false,
             checked: None,
             corrupt_leader: None,
+            accepts_gaps: false,
         };
         {
             let mut repairs = locked(&self.repairs.state);
@@ -158,9 +156,7 @@ impl Replicas {
             true => Cause::IncompleteLog,
             false => Cause::CorruptLog,
         };
-        if hosted.needs_repair() || !hosted.has_imported_gap() {
-            self.record_log_health(cx.now, cause, &hosted.name);
-        }
+        self.record_log_health(cx.now, cause, &hosted.name);
         self.shared.deadlines.schedule(
             cx.now.instant + BACKOFF_MIN,
             TimerEvent::Task(Task::Repair),
@@ -228,16 +224,30 @@ impl Replicas {
             }
             return true;
         }
-        let (first, has_older_segment) = {
+        let (first, has_older_segment, mut gaps) = {
             let log = &hosted.lock().log;
             (
-                log.corrupt_ranges().first().map(|it| it.start),
+                log.confirmed_corrupt_ranges().next().map(|it| it.start),
                 log.has_older_segment(),
+                Vec::from_iter(log.imported_gaps()),
             )
         };
-        if first.is_none() && !has_older_segment {
+        // Each gap and the other damage take turns, because any of them may have to wait.
+        let damage_turns = usize::from(first.is_some() || has_older_segment);
+        let turns = damage_turns + gaps.len();
+        if turns == 0 {
             // The corrupt records were repaired, or removed by retention or truncation.
-            self.end_repair(cx, hosted, registration);
+            self.end_repair(cx, hosted);
+            return false;
+        }
+        // The intended successors may have failed in the meantime. Repair fetches are not served
+        // while the partition has no leader, so allow this replica to lead again.
+        if !registration.has_leader() {
+            self.unblock_leadership(hosted, LeadershipBlock::Corrupt);
+        }
+        if let Some(index) = (attempts as usize % turns).checked_sub(damage_turns) {
+            let sources = self.repair_sources(&image, registration);
+            self.check_imported_gap(cx, hosted, sources, gaps.swap_remove(index));
             return false;
         }
         // An older segment can be served until the replica has withdrawn.
@@ -255,7 +265,7 @@ impl Replicas {
         let sources = self.repair_sources(&image, registration);
         // A whole log can only be copied from the leader.
         let turn = if first.is_some() {
-            attempts as usize
+            attempts as usize / turns
         } else {
             0
         };
@@ -286,7 +296,7 @@ impl Replicas {
         let request = repair_request(fetch.key, fetch.fetch_offset, FETCH_BYTES_MAX);
         self.calls
             .send(cx, to, request, move |replicas, cx, response| {
-                replicas.on_repair_fetched(cx, fetch, response);
+                replicas.on_repair_fetched(cx, fetch, decode_batches(response));
             });
         false
     }
@@ -299,11 +309,6 @@ impl Replicas {
         image: &Image,
         registration: &PartitionRegistration,
     ) -> bool {
-        // The intended successors may have failed in the meantime. Repair fetches are not served
-        // while the partition has no leader, so allow this replica to lead again.
-        if !registration.has_leader() {
-            self.unblock_leadership(hosted, LeadershipBlock::Corrupt);
-        }
         let is_leader = hosted.lock().replica.leader().is_some();
         if (is_leader || self.must_withdraw(hosted, registration))
             && self.can_transfer_leadership(image, registration)
@@ -378,19 +383,20 @@ impl Replicas {
         current
     }
 
+    /// Returns whether the batches were written.
     fn on_repair_fetched(
         &self,
         cx: &mut Context<'_>,
         fetch: RepairFetch,
-        result: Result<FetchResponse, CallError>,
-    ) {
+        batches: Result<Vec<Batch>, String>,
+    ) -> bool {
         let Some(hosted) = self.replica_to_repair(fetch.key, fetch.serial) else {
-            return;
+            return false;
         };
         // No replica supplies deleted records, and the rest of the range has no known position.
         let mut needs_full_copy =
             fetch.allows_full_copy && fetch.fetch_offset < hosted.lock().log.log_start_offset();
-        let repaired = decode_batches(result).map(|batches| {
+        let repaired = batches.map(|batches| {
             let mut hosted = hosted.lock();
             let repair = hosted.log.repair(fetch.fetch_offset, &batches);
             // Replicas compact independently, so the leader's batches may never fit.
@@ -410,9 +416,10 @@ impl Replicas {
             Ok(Ok(repair)) => {
                 let files = vec![repair.file()];
                 let disk_job = DiskJob::Repair(hosted, repair);
-                return self.begin_disk_job(cx, disk_job, files);
+                self.begin_disk_job(cx, disk_job, files);
+                return true;
             }
-            Ok(Err(error)) if cx.effects.note_disk_failure(&hosted, &error) => return,
+            Ok(Err(error)) if cx.effects.note_disk_failure(&hosted, &error) => return false,
             Ok(Err(LogError::InvalidBatch(reason))) | Err(reason) => reason,
             Ok(Err(error)) => error.to_string(),
         };
@@ -425,6 +432,7 @@ impl Replicas {
             true => self.check_leader_for_copy(cx, &hosted, fetch),
             false => self.schedule_repair_retry(cx, fetch.key),
         }
+        false
     }
 
     fn schedule_repair_retry(&self, cx: &mut Context<'_>, key: PartitionKey) {
@@ -474,28 +482,21 @@ impl Replicas {
                 );
             }
         }
-        let key = (hosted.topic_id, hosted.name.partition);
-        if let Some(repair_state) = locked(&self.repairs.state).get_mut(&key) {
-            repair_state.in_flight = false;
-            repair_state.attempts = 0;
-        }
+        self.reset_backoff((hosted.topic_id, hosted.name.partition));
         self.on_repair_timer(cx);
     }
 
-    /// Returns an intact replica to service. Its entry stays until its imported gaps are compared.
-    fn end_repair(
-        &self,
-        cx: &mut Context<'_>,
-        hosted: &Arc<HostedPartition>,
-        registration: &PartitionRegistration,
-    ) {
-        let imported_gap = hosted.lock().log.next_imported_gap();
-        if let Some(gap) = imported_gap {
-            self.check_imported_gap(cx, hosted, registration, gap);
-        } else {
-            locked(&self.repairs.state).remove(&(hosted.topic_id, hosted.name.partition));
-            tracing::info!(partition = %hosted.name, "the replica needs no further repair");
+    /// Ends an attempt that has made progress.
+    fn reset_backoff(&self, key: PartitionKey) {
+        if let Some(repair_state) = locked(&self.repairs.state).get_mut(&key) {
+            (repair_state.in_flight, repair_state.attempts) = (false, 0);
         }
+    }
+
+    /// Returns an intact replica to service.
+    fn end_repair(&self, cx: &mut Context<'_>, hosted: &Arc<HostedPartition>) {
+        locked(&self.repairs.state).remove(&(hosted.topic_id, hosted.name.partition));
+        tracing::info!(partition = %hosted.name, "the replica needs no further repair");
         self.unblock_leadership(hosted, LeadershipBlock::Corrupt);
         self.resume_following(cx, hosted);
     }

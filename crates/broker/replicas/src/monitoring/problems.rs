@@ -6,7 +6,7 @@ use std::ops::Range;
 
 use metadata::{Image, Topic};
 use metrics::{Exposition, metric};
-use partition_log::FrozenLog;
+use partition_log::{FrozenLog, ImportedGap};
 use types::{BrokerId, Offset, PartitionIndex};
 
 use crate::Replicas;
@@ -43,6 +43,8 @@ pub enum ReplicaProblem {
         needed: u64,
         available: u64,
     },
+    /// The first gap of an imported log that has not been compared with all other copies.
+    ImportedGap(ImportedGap),
     /// The replica lacks committed records, and must copy them from the leader.
     Incomplete,
     /// The replica's leader responds to neither fetches nor probes.
@@ -62,7 +64,7 @@ impl ReplicaProblem {
     #[must_use]
     pub fn kind(&self) -> &'static str {
         match self {
-            Self::Corrupt(_) => "corrupt",
+            Self::Corrupt(_) | Self::ImportedGap(_) => "corrupt",
             Self::DiskFull => "disk_full",
             Self::DiskSlow => "disk_slow",
             Self::Diverged { .. } => "diverged",
@@ -100,6 +102,7 @@ impl fmt::Display for ReplicaProblem {
                  the limit, or discard the records with `highwater config set brokers \
                  highwater.stray.max.percent=0`"
             ),
+            Self::ImportedGap(gap) => describe_imported_gap(f, gap),
             Self::Incomplete => f.write_str("it lacks records, and must copy them from the leader"),
             Self::LeaderUnreachable(leader) => {
                 write!(f, "it cannot reach its leader, broker {leader}")
@@ -115,6 +118,21 @@ impl fmt::Display for ReplicaProblem {
             Self::Stalled => f.write_str("it is blocked, probably by a hung disk"),
         }
     }
+}
+
+fn describe_imported_gap(f: &mut fmt::Formatter<'_>, gap: &ImportedGap) -> fmt::Result {
+    let (first, last) = (gap.offsets.start, gap.offsets.end.0 - 1);
+    let brokers = Vec::from_iter(gap.replicas.iter().map(|id| format!("broker {id}")));
+    let sources = match brokers.is_empty() {
+        true => "the object store".to_owned(),
+        false => brokers.join(" and "),
+    };
+    write!(
+        f,
+        "offsets {first} to {last} were missing when the log was imported, and cannot be read \
+         until it is compared with the copies of {sources}. If one of those is gone for good, skip \
+         the offsets with `highwater cluster accept-logs --accept-loss`"
+    )
 }
 
 impl Replicas {
@@ -158,9 +176,11 @@ impl Replicas {
             problems.push(ReplicaProblem::Stalled);
             return problems;
         };
-        let corrupt = state.log.corrupt_ranges();
+        let corrupt = Vec::from_iter(state.log.confirmed_corrupt_ranges());
         if !corrupt.is_empty() {
             problems.push(ReplicaProblem::Corrupt(corrupt));
+        } else if let Some(gap) = state.log.imported_gaps().next() {
+            problems.push(ReplicaProblem::ImportedGap(gap));
         }
         if let Some(epoch) = state.epoch_ahead {
             problems.push(ReplicaProblem::RejectsWrites(format!(

@@ -35,6 +35,9 @@ impl Replicas {
         // Partitions whose role may change although their metadata does not.
         let mut affected = self.apply_configs(cx, image, delta);
         self.substitutes.apply(self.shared.id, image, delta);
+        if delta.sets_cluster_default(image, metadata::ACCEPTED_GAPS_SETTING) {
+            self.accept_imported_gaps(cx);
+        }
         let records_rewinds = image.is_in_recorded_term();
         affected.extend(self.substitutes.set_rewinds_recorded(records_rewinds));
         for (id, removal) in &delta.removed_topics {
@@ -203,7 +206,7 @@ impl Replicas {
         let must_yield = self.must_yield(cx, &hosted, image, after);
         let epoch_ahead = hosted.check_epoch_ahead(self.shared.id, after);
         // A fetch can complete the log at any time. In this order, every block has its repair.
-        if hosted.needs_repair() || hosted.has_imported_gap() {
+        if hosted.needs_repair() {
             cx.effects.repairs.push(Arc::clone(&hosted));
         }
         self.check_directory(&hosted, image, after);

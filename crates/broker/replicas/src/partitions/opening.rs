@@ -7,7 +7,9 @@ use std::cell::LazyCell;
 use std::sync::Arc;
 
 use metadata::{Delta, Image, PartitionRegistration, Topic};
-use partition_log::{EndPolicy, ExpectedLog, LogDirectory, LogError, PartitionLog, Recovery};
+use partition_log::{
+    EndPolicy, ExpectedLog, ImportedGap, LogDirectory, LogError, PartitionLog, Recovery,
+};
 use replica_core::{Replica, ReplicaOffsets};
 use types::{Now, Offset, PartitionIndex, TopicId, TopicName, TopicPartition};
 
@@ -269,6 +271,10 @@ fn open_log(
         .filter(|it| !it.has_other_topic(name, new.topic_id).unwrap_or(false))
         .collect::<Vec<_>>();
     let ends = (with_entries.iter()).map(|it| it.expected_end(name, Some(new.topic_id)));
+    let replicas = partition.replicas.iter().copied();
+    let other_replicas = Vec::from_iter(
+        replicas.filter(|id| *id != local && !partition.adding_replicas.contains(id)),
+    );
     let expected = ExpectedLog {
         topic_id: Some(new.topic_id),
         end_min: ends.max().unwrap_or_default(),
@@ -276,6 +282,7 @@ fn open_log(
         is_out_of_sync: !partition.counts_as_complete(local),
         branches: Some(&partition.branches),
         has_other_replicas: partition.replicas != [local],
+        other_replicas: &other_replicas,
         follows_leader: partition.has_other_leader(local),
         stray_percent_max: new.settings.stray_percent_max,
     };
@@ -284,6 +291,7 @@ fn open_log(
         log.record_lost_files()?;
     }
     log_recovery(name, &recovery);
+    log_corrupt_ranges(&log);
     if log.was_removed() && !partition.adding_replicas.contains(&local) {
         tracing::error!(partition = %name,
             "this replica was once moved to another broker, which may have its records: if the \
@@ -390,7 +398,16 @@ fn log_recovery(name: &TopicPartition, recovery: &Recovery) {
              \"Undo a deletion\" in docs/backup.md"
         );
     }
-    for corrupt in &recovery.corrupt_ranges {
+}
+
+fn log_corrupt_ranges(log: &PartitionLog) {
+    let name = log.partition();
+    for ImportedGap { offsets, .. } in log.imported_gaps() {
+        tracing::warn!(partition = %name, from = %offsets.start, up_to = %offsets.end,
+            "an imported log has a gap: reads stop there until it is compared with the other \
+             replicas");
+    }
+    for corrupt in log.confirmed_corrupt_ranges() {
         tracing::error!(
             name: "recovery finds damage", partition = %name, from = %corrupt.start,
             up_to = %corrupt.end,

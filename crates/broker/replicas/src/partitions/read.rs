@@ -266,13 +266,15 @@ impl PartitionState {
                 ..ReadBatches::default()
             });
         }
+        let mut from = request.offset;
         if matches!(request.reader, Reader::Consumer(it) if it.is_repair) {
+            from = self.log.skip_imported_gaps(from);
             self.log
-                .verify_read(request.offset, request.max_bytes as u64)
+                .verify_read(from, request.max_bytes as u64)
                 .map_err(ReadFailure::Log)?;
         }
         let read = self.log.read(&LogRead {
-            from: request.offset,
+            from,
             up_to: end,
             bytes_max: request.max_bytes as u64,
             at_least_one: request.min_one_batch,

@@ -9,7 +9,7 @@ mod rewinds;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use metadata::{ACCEPTED_LOGS_SETTING, ConfigResource, Delta, Image, PartitionRegistration};
+use metadata::{ACCEPTED_LOGS_SETTING, Delta, Image, PartitionRegistration};
 use partition_log::{EndPosition, LogDirectory};
 use types::{BrokerEpoch, BrokerId, DirectoryId, LeaderEpoch, Offset, TopicId, TopicPartition};
 
@@ -326,15 +326,7 @@ impl Substitutes {
             state.returned.retain(is_hosted);
             state.unopened.retain(|key, _| is_hosted(key));
         }
-        let cluster = ConfigResource::all_brokers();
-        let is_accepted = delta
-            .configs
-            .get(&cluster)
-            .is_some_and(|it| it.contains(ACCEPTED_LOGS_SETTING))
-            && image
-                .config(&cluster)
-                .is_some_and(|it| it.contains_key(ACCEPTED_LOGS_SETTING));
-        if is_accepted && !is_first {
+        if delta.sets_cluster_default(image, ACCEPTED_LOGS_SETTING) && !is_first {
             state.losses.clear();
             state.moves.clear();
         }

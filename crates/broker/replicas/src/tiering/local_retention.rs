@@ -168,11 +168,7 @@ impl PartitionState {
         let sealed_end = copied_end.min(self.log.active_segment_base());
         let hides_copy = self.log.config().tiered
             && self.replica.leader().is_some()
-            && self
-                .log
-                .corrupt_ranges()
-                .first()
-                .is_some_and(|it| it.start < sealed_end);
+            && (self.log.confirmed_corrupt_ranges().next()).is_some_and(|it| it.start < sealed_end);
         let remote = &self.settings.topic.remote;
         (hides_copy || self.copies_segments()).then(|| Retention {
             time: (remote.local_retention_ms).map(|it| Duration::from_millis(it.unsigned_abs())),

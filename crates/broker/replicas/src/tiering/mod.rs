@@ -7,6 +7,7 @@
 //! |---|---|---|
 //! | `maintenance` | every replica | Local retention; on the leader also total retention |
 //! | `copies` | every replica | Compares new remote segments with its records |
+//! | `gaps` | every replica | Reads the records that an imported log lacks |
 //! | `upload` | a leader | Copies a segment |
 //! | `inventory` | a leader | Finds missing objects and lost catalogue entries |
 //! | `restore` | a new topic's leader | Takes over the objects of a deleted topic |
@@ -24,6 +25,7 @@ mod catalogue;
 mod catalogue_writer;
 mod copies;
 mod downloads;
+mod gaps;
 mod inventory;
 mod local_retention;
 mod lost_markers;

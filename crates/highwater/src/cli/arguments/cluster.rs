@@ -63,7 +63,11 @@ pub(crate) enum ClusterCommand {
         accept_loss: bool,
     },
     /// End the warnings about partitions that have continued with an empty or older log.
-    AcceptLogs,
+    AcceptLogs {
+        /// Also skip the gaps of imported logs, although an absent replica may have their records.
+        #[arg(long)]
+        accept_loss: bool,
+    },
     /// Let a restored cluster upload to and delete from the object store of tiered storage.
     TakeStore {
         /// Take over a store even if it lacks the cluster's objects, whose records are then lost.

@@ -8,7 +8,8 @@ use client::{ChangeMode, ClientError, Cluster, ConfigChange, LogDirectoryState, 
 use environment::{Disk as _, Write};
 use environment_os::OsDisk;
 use metadata::{
-    ACCEPTED_LOGS_SETTING, TAKEOVER_ACCEPTS_LOSS_SETTING, TAKEOVER_SETTING, UNACCEPTED_ROLLBACK,
+    ACCEPTED_GAPS_SETTING, ACCEPTED_LOGS_SETTING, TAKEOVER_ACCEPTS_LOSS_SETTING, TAKEOVER_SETTING,
+    UNACCEPTED_ROLLBACK,
 };
 use node::RestoredMetadata;
 use partition_log::LogDirectory;
@@ -260,15 +261,22 @@ pub(super) fn accept(
     output.print_result(&text, &json!({"accepted": true}))
 }
 
-pub(super) fn accept_logs(cluster: &mut Cluster, output: &Output) -> Result<(), Failure> {
+pub(super) fn accept_logs(
+    accept_loss: bool,
+    cluster: &mut Cluster,
+    output: &Output,
+) -> Result<(), Failure> {
     let time = views::position::now_ms();
-    let change = [ConfigChange::Set(
-        ACCEPTED_LOGS_SETTING.to_owned(),
-        time.to_string(),
-    )];
-    cluster.alter_configs(&Resource::AllBrokers, &change, ChangeMode::Apply)?;
-    let text = "accepted the logs of the running brokers, except those that await an election";
-    output.print_result(text, &json!({"accepted_at": time}))
+    let set = |key: &str| ConfigChange::Set(key.to_owned(), time.to_string());
+    let mut changes = vec![set(ACCEPTED_LOGS_SETTING)];
+    let mut text =
+        "accepted the logs of the running brokers, except those that await an election".to_owned();
+    if accept_loss {
+        changes.push(set(ACCEPTED_GAPS_SETTING));
+        text.push_str(". They skip the imported gaps that no available replica can fill");
+    }
+    cluster.alter_configs(&Resource::AllBrokers, &changes, ChangeMode::Apply)?;
+    output.print_result(&text, &json!({"accepted_at": time}))
 }
 
 pub(super) fn take_store(

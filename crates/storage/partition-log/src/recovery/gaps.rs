@@ -39,7 +39,7 @@ impl PartitionLog {
             && restart == Restart::Unclean
             && !self.files.environment.is_imported
         {
-            self.imported_gaps.insert(gap.start);
+            recovery.crash_gaps.push(gap.start);
             return ScanEnd::Complete;
         }
         let may_be_unflushed = !was_flushed && gap.start >= self.end_of_complete_writes(restart);

@@ -5,6 +5,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use environment::{Disk as _, OpenMode};
+use records::Batch;
 use types::Offset;
 
 use crate::missing_files::remove_files;
@@ -28,27 +29,83 @@ fn import_with_gap() -> (Fixture, Range<Offset>) {
     (fixture, Offset(bases[1])..Offset(bases[2]))
 }
 
+fn imported_gaps(fixture: &mut Fixture) -> Vec<Range<Offset>> {
+    fixture.log().imported_gaps().map(|it| it.offsets).collect()
+}
+
 #[test]
-fn gap_is_corrupt_once_another_replica_has_its_records() {
-    let (mut fixture, gap) = import_with_gap();
+fn gap_is_corrupt_until_it_is_accepted() {
+    let (fixture, gap) = &mut import_with_gap();
+    let rest = gap.start.next()..gap.end;
+    for (open, accepted) in [(&*gap, gap.start..rest.start), (&rest, rest.clone())] {
+        fixture.crash_process();
+        fixture.open();
+        assert_eq!(fixture.log().corrupt_ranges(), [open.clone()]);
+        assert_eq!(imported_gaps(fixture), [open.clone()]);
+        assert_eq!(fixture.log().skip_imported_gaps(open.start), gap.end);
+        assert!(fixture.log().accept_imported_gap(accepted).unwrap());
+    }
     fixture.restart_clean();
     assert_eq!(fixture.log().corrupt_ranges(), []);
-    assert_eq!(fixture.log().next_imported_gap(), Some(gap.clone()));
-    assert!(fixture.log().settle_imported_gap(gap.start, true).unwrap());
-    fixture.restart_clean();
-    assert_eq!(fixture.log().next_imported_gap(), None);
-    assert_eq!(fixture.log().corrupt_ranges(), [gap]);
 }
 
 #[test]
 fn accepted_gap_is_not_corrupt_after_a_return_to_kafka() {
     let (mut fixture, gap) = import_with_gap();
-    assert!(!fixture.log().settle_imported_gap(gap.start, false).unwrap());
-    assert_eq!(fixture.log().next_imported_gap(), None);
+    assert!(fixture.log().accept_imported_gap(gap).unwrap());
     fixture.close_clean();
     open_as_kafka(&fixture.disk);
     fixture.open();
     assert_eq!(fixture.log().corrupt_ranges(), []);
+}
+
+#[test]
+fn gap_from_a_second_time_under_kafka_can_be_accepted() {
+    let fixture = &mut flushed_log(40);
+    let bases = segment_bases(fixture);
+    fixture.close_clean();
+    open_as_kafka(&fixture.disk);
+    let marker = Path::new(ROOT).join(".kafka_cleanshutdown");
+    (fixture.disk).set_content(&marker, br#"{"version":0,"brokerEpoch":7}"#.to_vec());
+    remove_files(fixture, &format!("{:020}.", bases[1]));
+    fixture.open();
+    assert_eq!(imported_gaps(fixture), [Offset(bases[1])..Offset(bases[2])]);
+}
+
+#[test]
+fn repaired_gap_that_is_lost_again_cannot_be_accepted() {
+    let ((fixture, gap), intact) = (&mut import_with_gap(), &mut flushed_log(40));
+    repair_all(fixture, intact, 1);
+    assert!(!fixture.log().accept_imported_gap(gap.clone()).unwrap());
+    remove_files(fixture, &format!("{:020}.", gap.start.0));
+    let now = fixture.now;
+    let lost = fixture.log().isolate_missing_files(now).unwrap();
+    assert_eq!(lost, [gap.clone()]);
+    assert_eq!(imported_gaps(fixture), []);
+}
+
+/// Kafka's followers record nothing when they copy a compacted log.
+#[test]
+fn segments_that_kafka_has_copied_with_gaps_are_exported() {
+    for has_gap_at_end in [false, true] {
+        let fixture = &mut flushed_log(40);
+        fixture.close_clean();
+        leave_to_kafka(fixture);
+        let path = segment_path(0, "log");
+        let batches = Batch::split_stored(fixture.disk.content(&path).into());
+        let mut batches = Vec::from_iter(batches.map(|it| it.unwrap().bytes().to_vec()));
+        batches.remove(1);
+        batches.truncate(batches.len() - usize::from(has_gap_at_end));
+        fixture.disk.set_content(&path, batches.concat());
+        remove_files(fixture, "index");
+        fixture.open();
+        let (now, log) = (fixture.now, fixture.log());
+        let segment = log.sealed_segment_at(Offset::ZERO, now).unwrap().unwrap();
+        log.export_segment(&segment)
+            .unwrap()
+            .verify(|_| {})
+            .unwrap();
+    }
 }
 
 #[test]
@@ -106,21 +163,16 @@ fn completely_renamed_segment_does_not_explain_an_orphaned_index() {
 }
 
 #[test]
-fn repaired_gap_is_not_reported_again() {
-    let (fixture, intact) = (&mut flushed_log(40), &mut flushed_log(40));
-    let second = segment_bases(fixture)[1];
+fn gap_with_an_orphaned_index_cannot_be_accepted() {
+    let fixture = &mut flushed_log(40);
+    let bases = segment_bases(fixture);
     fixture.close_clean();
     leave_to_kafka(fixture);
-    remove_files(fixture, &format!("{second:020}.log"));
+    remove_files(fixture, &format!("{:020}.log", bases[1]));
     fixture.open();
-    repair_all(fixture, intact, 1);
-    assert!(
-        !fixture
-            .log()
-            .settle_imported_gap(Offset(second), true)
-            .unwrap()
-    );
-    assert_eq!(fixture.log().corrupt_ranges(), []);
+    let gap = Offset(bases[1])..Offset(bases[2]);
+    assert!(!fixture.log().accept_imported_gap(gap.clone()).unwrap());
+    assert_eq!(fixture.log().corrupt_ranges(), [gap]);
 }
 
 /// A Kafka follower can roll a segment at a compaction gap in its leader's log.
@@ -137,10 +189,8 @@ fn gap_above_the_recovery_point_is_compared_instead_of_truncated() {
         fixture.disk.remove_file(&running).unwrap();
         Arc::make_mut(&mut fixture.config).compacted = is_compacted;
         fixture.open();
-        let log = fixture.log();
-        assert_eq!(log.log_end_offset(), end);
-        assert_eq!(log.corrupt_ranges(), []);
-        let gap = Offset(bases[1])..Offset(bases[2]);
-        assert_eq!(log.next_imported_gap(), Some(gap));
+        fixture.restart_clean();
+        assert_eq!(fixture.log().log_end_offset(), end);
+        assert_eq!(imported_gaps(fixture), [Offset(bases[1])..Offset(bases[2])]);
     }
 }

@@ -3,6 +3,7 @@
 mod adoption;
 mod careless_operator;
 mod failures;
+mod imported_gaps;
 mod limits;
 mod local_mistakes;
 mod lost_setting;

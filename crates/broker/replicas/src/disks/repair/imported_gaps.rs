@@ -1,112 +1,272 @@
-//! Asks the other replicas whether they have the records of a gap in an imported log.
+//! Compares a gap in an imported log with the other copies of that log.
+//!
+//! Each attempt asks the other replicas, and then the object store, for their next record from the
+//! start of the gap. The first one that has a record right there supplies the repair. Otherwise the
+//! offsets up to the lowest answer are accepted, but only once every replica from the time of the
+//! import has shown that its log continues after them. An empty or shorter log shows nothing.
 
 use std::ops::Range;
+use std::sync::Arc;
 
-use metadata::PartitionRegistration;
+use codec::Text;
+use environment::CallError;
+use partition_log::ImportedGap;
+use protocol::ErrorCode;
+use protocol::messages::fetch::FetchResponse;
+use protocol::messages::list_offsets::{
+    ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic,
+};
+use protocol::offset_timestamps::EARLIEST;
 use records::Batch;
-use timeline_core::Cause;
-use types::{BrokerId, Offset};
+use types::{BrokerId, Offset, TopicPartition};
 
-use super::{FETCH_TIMEOUT, decode_batches, repair_request};
+use super::{
+    ATTEMPTS_BEFORE_COPY, FETCH_BYTES_MAX, FETCH_TIMEOUT, RepairFetch, decode_batches,
+    repair_request,
+};
 use crate::partitions::HostedPartition;
-use crate::runtime::calls::LANE_REPAIR;
+use crate::runtime::calls::{LANE_REPAIR, Target};
 use crate::runtime::context::Context;
+use crate::runtime::deadlines::{Task, TimerEvent};
 use crate::{PartitionKey, Replicas, locked};
 
 /// One attempt to compare a gap.
 struct GapCheck {
-    key: PartitionKey,
-    serial: u64,
-    gap: Range<Offset>,
+    hosted: Arc<HostedPartition>,
+    /// The first offsets of the gap, which none of the copies so far has.
+    offsets: Range<Offset>,
+    /// The end of the whole gap.
+    gap_end: Offset,
     /// The replicas that have not been asked yet.
-    remaining: Vec<BrokerId>,
-    /// Whether all that were asked have responded.
-    is_complete: bool,
+    remaining: std::vec::IntoIter<BrokerId>,
+    /// The replicas from the time of the import that may still have the first record.
+    awaited: Vec<BrokerId>,
+    attempts: u32,
+    accepts_loss: bool,
+}
+
+impl GapCheck {
+    fn key(&self) -> PartitionKey {
+        (self.hosted.topic_id, self.hosted.name.partition)
+    }
+
+    /// Records that `source` has no records from the start of the gap up to `next`.
+    fn note_next_offset(&mut self, source: BrokerId, next: Offset) {
+        if next > self.offsets.start {
+            self.offsets.end = self.offsets.end.min(next);
+            self.awaited.retain(|id| *id != source);
+        }
+    }
+
+    /// Returns whether `batch` has the first record of the gap, and a consistent leader epoch.
+    fn is_filled_by(&self, batch: &Batch) -> bool {
+        let (header, mut state) = (batch.header(), self.hosted.lock());
+        let epochs = state.log.epochs().ok();
+        let [first, next] =
+            [self.offsets.start, self.gap_end].map(|it| epochs?.epoch_for_offset(it));
+        header.base_offset <= self.offsets.start
+            && first.is_none_or(|it| it <= header.leader_epoch)
+            && next.is_none_or(|it| header.leader_epoch <= it)
+    }
 }
 
 impl Replicas {
-    /// Fetches the first record of `gap` from the other replicas. Marks the gap as corrupt if any
-    /// of them has the record, and accepts it if none does. Retries later if one does not respond.
+    /// Lets the gaps that are being compared be accepted without the copies that are absent.
+    pub(crate) fn accept_imported_gaps(&self, cx: &mut Context<'_>) {
+        for state in locked(&self.repairs.state).values_mut() {
+            state.accepts_gaps = true;
+        }
+        self.repair_now(cx);
+    }
+
+    fn repair_now(&self, cx: &mut Context<'_>) {
+        let event = TimerEvent::Task(Task::Repair);
+        (self.shared.deadlines).schedule(cx.now.instant, event, cx.out);
+    }
+
+    /// Starts an attempt to repair the first offsets of `gap` from `sources`, or to accept them.
     pub(super) fn check_imported_gap(
         &self,
         cx: &mut Context<'_>,
-        hosted: &HostedPartition,
-        registration: &PartitionRegistration,
-        gap: Range<Offset>,
+        hosted: &Arc<HostedPartition>,
+        sources: Vec<BrokerId>,
+        gap: ImportedGap,
     ) {
         let key = (hosted.topic_id, hosted.name.partition);
+        let mut check = GapCheck {
+            hosted: Arc::clone(hosted),
+            gap_end: gap.offsets.end,
+            offsets: gap.offsets,
+            remaining: sources.into_iter(),
+            awaited: gap.replicas,
+            attempts: 0,
+            accepts_loss: false,
+        };
         if let Some(state) = locked(&self.repairs.state).get_mut(&key) {
+            (check.attempts, check.accepts_loss) = (state.attempts, state.accepts_gaps);
             (state.in_flight, state.attempts) = (true, state.attempts.saturating_add(1));
         }
-        let replicas = registration.replicas.iter().copied();
-        let check = GapCheck {
-            key,
-            serial: hosted.serial,
-            gap,
-            remaining: replicas.filter(|id| *id != self.shared.id).collect(),
-            is_complete: true,
-        };
         self.ask_next_replica(cx, check);
     }
 
     fn ask_next_replica(&self, cx: &mut Context<'_>, mut check: GapCheck) {
-        let Some(source) = check.remaining.pop() else {
-            return match check.is_complete {
-                true => self.settle_gap(cx, check, false),
-                false => self.schedule_repair_retry(cx, check.key),
-            };
+        let Some(source) = check.remaining.next() else {
+            return self.ask_store(cx, check);
         };
-        let image = self.shared.image.load();
-        let to = (self.shared).broker_target(&image, source, LANE_REPAIR, FETCH_TIMEOUT);
-        let Some(to) = to.filter(|_| image.broker(source).is_some_and(|it| !it.fenced)) else {
-            check.is_complete = false;
+        let Some(to) = self.repair_target(source) else {
             return self.ask_next_replica(cx, check);
         };
-        // The first batch is returned whatever its size.
-        let request = repair_request(check.key, check.gap.start, 1);
-        self.calls.send(cx, to, request, |replicas, cx, response| {
-            let Some(hosted) = replicas.replica_to_repair(check.key, check.serial) else {
-                return;
-            };
-            let batches = decode_batches(response);
-            check.is_complete &= batches.is_ok();
-            let first = batches.iter().flatten().next();
-            match first.is_some_and(|it| fills_gap(&hosted, &check.gap, it)) {
-                true => replicas.settle_gap(cx, check, true),
-                false => replicas.ask_next_replica(cx, check),
+        let request = repair_request(check.key(), check.offsets.start, FETCH_BYTES_MAX);
+        self.calls
+            .send(cx, to, request, move |replicas, cx, response| {
+                replicas.on_gap_fetched(cx, check, source, response);
+            });
+    }
+
+    fn repair_target(&self, broker: BrokerId) -> Option<Target> {
+        let image = self.shared.image.load();
+        (self.shared).broker_target(&image, broker, LANE_REPAIR, FETCH_TIMEOUT)
+    }
+
+    fn on_gap_fetched(
+        &self,
+        cx: &mut Context<'_>,
+        mut check: GapCheck,
+        source: BrokerId,
+        response: Result<FetchResponse, CallError>,
+    ) {
+        let topics = response.iter().flat_map(|it| &it.responses);
+        let (error_code, high_watermark) = (topics.flat_map(|it| &it.partitions).next())
+            .map_or((0, Offset::NONE), |it| {
+                (it.error_code, Offset(it.high_watermark))
+            });
+        if error_code == ErrorCode::OffsetOutOfRange.code() {
+            return self.ask_for_log_start(cx, check, source);
+        }
+        if let Ok(batches) = decode_batches(response) {
+            match batches.first() {
+                Some(first) if check.is_filled_by(first) => {
+                    return self.fill_gap(cx, &check, source, batches);
+                }
+                Some(first) => check.note_next_offset(source, first.header().base_offset),
+                None => check.note_next_offset(source, high_watermark),
+            }
+        }
+        self.ask_next_replica(cx, check);
+    }
+
+    /// Finds out whether the log of `source` starts after the gap's first offset, or ends before.
+    fn ask_for_log_start(&self, cx: &mut Context<'_>, mut check: GapCheck, source: BrokerId) {
+        let Some(to) = self.repair_target(source) else {
+            return self.ask_next_replica(cx, check);
+        };
+        let request = log_start_request(&check.hosted.name);
+        self.calls
+            .send(cx, to, request, move |replicas, cx, response| {
+                let topics = response.iter().flat_map(|it| &it.topics);
+                if let Some(found) = topics.flat_map(|it| &it.partitions).next()
+                    && found.error_code == ErrorCode::None.code()
+                {
+                    check.note_next_offset(source, Offset(found.offset));
+                }
+                replicas.ask_next_replica(cx, check);
+            });
+    }
+
+    fn ask_store(&self, cx: &mut Context<'_>, mut check: GapCheck) {
+        let (hosted, local) = (Arc::clone(&check.hosted), self.shared.id);
+        let limits = (check.offsets.clone(), FETCH_BYTES_MAX as usize);
+        self.read_copies_of_gap(cx, hosted, limits, move |replicas, cx, batches| {
+            let mut is_complete = check.awaited.is_empty();
+            match batches {
+                Ok(batches) => match batches.first() {
+                    Some(first) if first.header().base_offset <= check.offsets.start => {
+                        return replicas.fill_gap(cx, &check, local, batches);
+                    }
+                    Some(first) => check.offsets.end = first.header().base_offset,
+                    None => {}
+                },
+                Err(reason) => {
+                    tracing::warn!(partition = %check.hosted.name,
+                        "cannot compare a gap with the object store yet: {reason}");
+                    is_complete = false;
+                }
+            }
+            match is_complete || check.accepts_loss {
+                true => replicas.offload(cx, |replicas, cx| replicas.accept_gap(cx, check)),
+                false => replicas.schedule_repair_retry(cx, check.key()),
             }
         });
     }
 
-    fn settle_gap(&self, cx: &mut Context<'_>, check: GapCheck, is_lost: bool) {
-        self.offload(cx, move |replicas, cx| {
-            let Some(hosted) = replicas.replica_to_repair(check.key, check.serial) else {
-                return;
-            };
-            let settled = hosted
-                .lock()
-                .log
-                .settle_imported_gap(check.gap.start, is_lost);
-            match settled {
-                Ok(true) => {
-                    replicas.record_log_health(cx.now, Cause::CorruptLog, &hosted.name);
-                    tracing::error!(partition = %hosted.name, from = %check.gap.start,
-                        "the log lacks records that another replica has: fetching them again");
-                }
-                Ok(false) => {}
-                Err(error) => _ = cx.effects.note_disk_failure(&hosted, &error),
+    /// Repairs the start of the gap like any corrupt range.
+    fn fill_gap(
+        &self,
+        cx: &mut Context<'_>,
+        check: &GapCheck,
+        source: BrokerId,
+        mut batches: Vec<Batch>,
+    ) {
+        let (image, key) = (self.shared.image.load(), check.key());
+        let registration = image.partition(key.0, key.1);
+        if !check.hosted.lock().log.config().compacted {
+            // A third copy may have the records that this source lacks.
+            let is_next = |a: &Batch, b: &Batch| a.header().next_offset() == b.header().base_offset;
+            batches.truncate(batches.chunk_by(is_next).next().map_or(0, <[Batch]>::len));
+        }
+        let may_copy = check.attempts >= ATTEMPTS_BEFORE_COPY;
+        let is_from_leader = registration.is_some_and(|it| it.leader == source);
+        let fetch = RepairFetch {
+            key,
+            serial: check.hosted.serial,
+            fetch_offset: check.offsets.start,
+            source,
+            is_from_leader,
+            allows_full_copy: is_from_leader && may_copy,
+        };
+        // If the batches never fit, the whole log must be copied, which only a follower can do.
+        if !self.on_repair_fetched(cx, fetch, Ok(batches))
+            && let Some(registration) = registration.filter(|_| may_copy)
+        {
+            self.hand_over_leadership(&check.hosted, &image, registration);
+        }
+    }
+
+    fn accept_gap(&self, cx: &mut Context<'_>, check: GapCheck) {
+        let key = check.key();
+        let Some(hosted) = self.replica_to_repair(key, check.hosted.serial) else {
+            return;
+        };
+        let Range { start, end } = check.offsets;
+        let accepted = hosted.lock().log.accept_imported_gap(start..end);
+        match accepted {
+            Ok(true) => {
+                tracing::warn!(partition = %hosted.name, from = %start, up_to = %end,
+                    "no available copy of an imported log has these offsets, so reads skip them: \
+                     they were compacted, or their segments were removed");
+                self.reset_backoff(key);
+                return self.repair_now(cx);
             }
-            replicas.schedule_repair_retry(cx, check.key);
-        });
+            Ok(false) => {}
+            Err(error) => _ = cx.effects.note_disk_failure(&hosted, &error),
+        }
+        self.schedule_repair_retry(cx, key);
     }
 }
 
-/// Returns whether `batch` contains the first record of `gap` and has a consistent leader epoch.
-fn fills_gap(hosted: &HostedPartition, gap: &Range<Offset>, batch: &Batch) -> bool {
-    let (header, mut state) = (batch.header(), hosted.lock());
-    let epochs = state.log.epochs().ok();
-    let [first, next] = [gap.start, gap.end].map(|it| epochs?.epoch_for_offset(it));
-    header.base_offset <= gap.start
-        && first.is_none_or(|it| it <= header.leader_epoch)
-        && next.is_none_or(|it| header.leader_epoch <= it)
+/// Builds a request that a follower also answers.
+fn log_start_request(name: &TopicPartition) -> ListOffsetsRequest {
+    let partition = ListOffsetsPartition {
+        partition_index: name.partition.0,
+        current_leader_epoch: -1,
+        timestamp: EARLIEST,
+    };
+    ListOffsetsRequest {
+        replica_id: BrokerId::DEBUGGING.0,
+        topics: vec![ListOffsetsTopic {
+            name: Text::from(name.topic.as_str()),
+            partitions: vec![partition],
+        }],
+        ..ListOffsetsRequest::default()
+    }
 }

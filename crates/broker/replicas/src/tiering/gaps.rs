@@ -1,0 +1,73 @@
+//! Reads the remote copies of the records in a gap of the local log.
+
+use std::ops::Range;
+use std::sync::Arc;
+
+use records::Batch;
+use tier_core::BatchCursor;
+use types::Offset;
+
+use super::downloads::Loader;
+use super::maintenance::TieredReplica;
+use super::status::TierProblem;
+use super::task::Task;
+use crate::Replicas;
+use crate::partitions::HostedPartition;
+use crate::runtime::context::Context;
+
+impl Replicas {
+    /// Passes about `bytes_max` bytes of the first batches that the store has within `offsets` to
+    /// `on_read`, or the reason why it cannot be read.
+    pub(crate) fn read_copies_of_gap(
+        &self,
+        cx: &mut Context<'_>,
+        hosted: Arc<HostedPartition>,
+        (offsets, bytes_max): (Range<Offset>, usize),
+        on_read: impl FnOnce(&Self, &mut Context<'_>, Result<Vec<Batch>, String>) + Send + 'static,
+    ) {
+        if !self.shared.config.tiering.enabled || !hosted.may_have_remote_segments() {
+            return on_read(self, cx, Ok(Vec::new()));
+        }
+        self.spawn(cx, |task| async move {
+            let batches = read_copies(&task, &hosted, offsets, bytes_max).await;
+            let batches = batches.map_err(|problem| problem.message);
+            task.offload().await;
+            task.with(|replicas, cx| on_read(replicas, cx, batches))
+                .await;
+        });
+    }
+}
+
+async fn read_copies(
+    task: &Task,
+    hosted: &Arc<HostedPartition>,
+    offsets: Range<Offset>,
+    bytes_max: usize,
+) -> Result<Vec<Batch>, TierProblem> {
+    let replica = TieredReplica::open(task, hosted).await?;
+    let lineage = replica.change(|state, _| state.lineage()).await?;
+    let slices: Vec<_> = replica.with_log(|log| {
+        let slices = log.slices(offsets.start, &lineage);
+        slices
+            .take_while(|it| it.offsets.start < offsets.end)
+            .collect()
+    })?;
+    let (partition, mut batches, mut bytes) = (&replica.partition, Vec::new(), 0);
+    for slice in slices {
+        let indexes = task
+            .load(partition, |it| it.indexes(&slice.segment))
+            .await?;
+        let mut cursor = BatchCursor::new(&indexes, slice.offsets.start);
+        let mut next = |it: &mut Loader<'_>| it.next_batch(&indexes, &mut cursor, u64::MAX);
+        while let Some(batch) = task.load(partition, &mut next).await?
+            && batch.header().base_offset < slice.offsets.end.min(offsets.end)
+        {
+            bytes += batch.bytes().len();
+            batches.push(batch);
+            if bytes >= bytes_max {
+                return Ok(batches);
+            }
+        }
+    }
+    Ok(batches)
+}

@@ -1,0 +1,71 @@
+//! Gaps that the only replica of a tiered partition had before this release first opened it.
+
+use std::path::Path;
+
+use environment::Disk;
+use records::Batch;
+
+use super::*;
+
+/// Restarts the broker with a log as Kafka leaves it, and without the segments at `bases`.
+fn import_without(fixture: &mut Fixture, bases: &[i64]) {
+    fixture.stop_node(0);
+    let (disk, directory) = (
+        fixture.disk(0),
+        Path::new("/data").join(format!("{TOPIC}-0")),
+    );
+    for entry in disk.list(&directory).expect("a directory") {
+        let name = &entry.name;
+        let is_lost = (bases.iter()).any(|base| name.starts_with(&format!("{base:020}.")));
+        if is_lost || name.starts_with("owner.") || name.ends_with(".deleted") {
+            let removed = disk.remove_file(&directory.join(name));
+            removed.expect("the file exists");
+        }
+    }
+    fixture.start_node(0);
+    fixture.run_for_secs(20);
+}
+
+/// Returns the offset of the first record that a fetch at `offset` returns.
+fn first_offset(fixture: &mut Fixture, offset: i64) -> Option<i64> {
+    let bytes = fixture.fetch(TOPIC, offset).records?.into_bytes().ok()?;
+    let first = Batch::split_stored(bytes).next()?.ok()?;
+    Some(first.header().base_offset.0)
+}
+
+#[test]
+fn gap_is_filled_from_the_store() {
+    let fixture = &mut start("", &ConfigSource::Unset);
+    write_segments(fixture, TOPIC, 3);
+    wait_for_uploads(fixture, 0, 2);
+    fixture.alter_config(TEST_TOPIC, "remote.copy.lag.bytes", "1000000");
+    write_segments(fixture, TOPIC, 2);
+    // Only the first of the two segments has a copy.
+    import_without(fixture, &[1, 2]);
+    assert_eq!(first_offset(fixture, 1), Some(1));
+    assert_eq!(first_offset(fixture, 2), Some(3));
+    assert_eq!(problems(fixture), "");
+}
+
+#[test]
+fn gap_waits_for_the_store() {
+    let fixture = &mut start("", &ConfigSource::Unset);
+    write_segments(fixture, TOPIC, 4);
+    wait_for_uploads(fixture, 0, 3);
+    set_store_availability(fixture, StoreAvailability::Down);
+    import_without(fixture, &[1]);
+    assert_eq!(first_offset(fixture, 1), None);
+    set_store_availability(fixture, StoreAvailability::default());
+    time_until(fixture, |it| first_offset(it, 1) == Some(1));
+}
+
+#[test]
+fn uploads_continue_after_an_accepted_gap() {
+    let fixture = &mut start("", &ConfigSource::Unset);
+    fixture.alter_config(TEST_TOPIC, "remote.copy.lag.bytes", "1000000");
+    write_segments(fixture, TOPIC, 4);
+    import_without(fixture, &[1]);
+    fixture.alter_config(TEST_TOPIC, "remote.copy.lag.bytes", "0");
+    wait_for_uploads(fixture, 0, 3);
+    assert_eq!(problems(fixture), "");
+}
