@@ -66,7 +66,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             edits: &[edit(
                 "broker/replicas/src/disks/repair/imported_gaps.rs",
                 "if next > self.offsets.start {",
-                "if MUTATED { self.awaited.retain(|id| *id != source); }\nif next > self.offsets.start {",
+                "self.awaited.retain(|id| !MUTATED || *id != source);\n\
+                 if next > self.offsets.start {",
             )],
         }],
         test("clusters", "gap_waits_for_emptied_replica"),

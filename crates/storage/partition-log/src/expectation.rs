@@ -11,8 +11,9 @@ use types::{BrokerId, LogBranches, Now, Offset, TopicId};
 use crate::active_marker::ActiveMarker;
 use crate::directory::Restart;
 use crate::error::LogError;
-use crate::log::{PartitionLog, Recovery};
+use crate::log::PartitionLog;
 use crate::names::FileKind;
+use crate::recovery::Recovery;
 
 /// What becomes of flushed offsets that are lost at the end of a log.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]

@@ -103,14 +103,14 @@ pub use file_cache::FileCache;
 pub use file_checks::SegmentCheck;
 pub use imported_gaps::ImportedGap;
 pub use log::{
-    Flush, FlushScope, PartitionLog, ReadOutcome, ReadRequest, Recovery, RetentionOutcome,
-    TimestampAndOffset,
+    Flush, FlushScope, PartitionLog, ReadOutcome, ReadRequest, RetentionOutcome, TimestampAndOffset,
 };
 pub use moving::{
     LogMove, MOVE_HEADROOM_PERCENT, MoveError, MoveProgress, SwitchOutcome, space_for_moves,
 };
 pub use names::DirectoryKind;
 pub use owner_marker::ForeignOwner;
+pub use recovery::Recovery;
 pub use removal::{RemovalJob, SegmentRemoval};
 pub use repair::Repair;
 pub use scrub::{ScrubJob, ScrubOutcome, ScrubPosition};

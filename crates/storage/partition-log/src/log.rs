@@ -1,7 +1,7 @@
 //! [`PartitionLog`] and the types of its API. Most of its methods are in the other modules, grouped
 //! by subject.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeMap, VecDeque};
 use std::ops::Range;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -18,7 +18,7 @@ use crate::copy_identity::CopyIdentity;
 use crate::corruption::CorruptRange;
 use crate::deletion::Deletion;
 use crate::directory::delete_log_directory;
-use crate::directory::strays::{Stray, StrayReason, mark_stray};
+use crate::directory::strays::{StrayReason, mark_stray};
 use crate::environment::LogState;
 use crate::error::{IoContext, LogError};
 use crate::files::{LogFiles, truncate_file};
@@ -27,50 +27,12 @@ use crate::imported_gaps::ImportedGap;
 use crate::incomplete::LostFiles;
 use crate::moving::MoveSlot;
 use crate::names::{FileKind, file_name};
-use crate::owner_marker::ForeignOwner;
 use crate::read::PositionCache;
 use crate::reservation::Reservation;
 use crate::segment::Segment;
 use crate::segment_list::ListVersion;
 use crate::tail_copy::TailCopy;
 use crate::tiering::RemoteSegmentList;
-
-#[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub struct Recovery {
-    /// Another partition or topic whose files were in the log's directory, and are now a stray.
-    pub foreign_owner: Option<ForeignOwner>,
-    /// The stray with the segments that had other records than this log wrote there.
-    pub foreign_segments: Option<PathBuf>,
-    /// Whether the directory had another topic ID, and is now a stray.
-    pub had_other_topic: bool,
-    /// The stray from which the log was reinstated.
-    pub reinstated: Option<Stray>,
-    /// Whether recovery scanned the log. False if the log was closed cleanly.
-    pub scanned: bool,
-    /// Size of the torn or incomplete unflushed tail that was truncated.
-    pub truncated_bytes: u64,
-    /// The `-stray` directories with the valid records that were removed.
-    pub set_aside: Vec<PathBuf>,
-    /// The offset at which the log was truncated, if it was.
-    pub truncated_at: Option<Offset>,
-    /// After a machine crash, the offset below which the log is known to be intact. Above it,
-    /// records that were truncated before the crash may have reappeared. `None` if the restart did
-    /// not lose any writes.
-    pub flushed_end: Option<Offset>,
-    /// Corrupt offset ranges. Reading them fails, but the rest of the log is readable.
-    pub corrupt_ranges: Vec<Range<Offset>>,
-    /// Offsets that were lost because segment files were shortened, or have disappeared from the
-    /// start or end of the log.
-    pub missing_offsets: Option<Range<Offset>>,
-    /// Offsets below the log start offset whose files seem to have been restored.
-    pub deleted_offsets: Option<Range<Offset>>,
-    /// A checkpointed start offset that the log's own files do not confirm.
-    pub ignored_start: Option<Offset>,
-    /// Whether an earlier run had already recorded that files are lost.
-    pub had_lost_files: bool,
-    /// The first offset of each gap that a crash of Kafka may have caused.
-    pub(crate) crash_gaps: Vec<Offset>,
-}
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct ReadRequest {

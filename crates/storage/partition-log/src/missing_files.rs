@@ -12,9 +12,10 @@ use types::{Now, Offset};
 
 use crate::corruption::CorruptRange;
 use crate::error::{LogError, allow_shortage};
-use crate::log::{PartitionLog, Recovery};
+use crate::log::PartitionLog;
 use crate::names::{FileKind, LEADER_EPOCHS_FILE, PARTITION_METADATA, file_name};
 use crate::readable_batches::ReadableBatches;
+use crate::recovery::Recovery;
 use crate::scan::BatchScan;
 use crate::segment::Segment;
 use crate::tail_copy::{Piece, SetAsideOptions};

@@ -14,11 +14,12 @@ use crate::error::{LogError, allow_shortage};
 use crate::expectation::{EndPolicy, ExpectedLog, RecordedEnd};
 use crate::files::LogFiles;
 use crate::listing::DirectoryListing;
-use crate::log::{AppendState, PartitionLog, Recovery};
+use crate::log::{AppendState, PartitionLog};
 use crate::names::{
     CHANGED_FILES_MARKER, CORRUPT_RANGES_FILE, FileKind, LOST_FILES_MARKER, NEEDS_RECOVERY_MARKER,
     file_name, parse_file_name,
 };
+use crate::recovery::Recovery;
 use crate::scan::HeaderScan;
 use crate::segment::Segment;
 use crate::segment_list::{ListComparison, flush_list};

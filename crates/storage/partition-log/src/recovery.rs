@@ -5,6 +5,7 @@ mod discarding;
 mod gaps;
 mod header_checks;
 mod invalid_bytes;
+mod report;
 mod state;
 
 use std::sync::Arc;
@@ -18,12 +19,13 @@ use crate::corruption::CorruptRange;
 use crate::directory::Restart;
 use crate::error::{IoContext, LogError};
 use crate::listing::DirectoryListing;
-use crate::log::{PartitionLog, Recovery};
+use crate::log::PartitionLog;
 use crate::names::{FileKind, file_name};
 use crate::scan::BatchScan;
 use crate::segment::Segment;
 use crate::state::{parse_marker, update_epochs, update_producers};
 use crate::tail_copy::SetAsideOptions;
+pub use report::Recovery;
 use state::RecoveryState;
 
 enum ScanEnd {

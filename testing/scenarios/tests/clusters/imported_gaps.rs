@@ -3,12 +3,14 @@
 use std::path::{Path, PathBuf};
 
 use environment::Disk;
+use environment_sim::Crash;
 use protocol::ErrorCode;
-use scenarios::{Fixture, fetch_request, member_index};
+use records::Batch;
+use scenarios::{Fixture, fetch_request, member_index, seeds};
 
 use crate::one_partition::{
     TOPIC, assert_replicas_serve, partition_dir, put, restart_with, start_and_settle,
-    start_partition, write_file,
+    start_partition, start_seeded_partition, write_file,
 };
 
 const KEYS: [&str; 5] = ["a", "b", "c", "d", "e"];
@@ -227,4 +229,68 @@ fn gap_does_not_wait_for_replica_whose_log_starts_later() {
     start_members(fixture, &[0, 1]);
     start_members(fixture, &[2]);
     assert_gap_is_closed(fixture);
+}
+
+/// Removes random segments of each replica, and then starts and crashes the brokers at random.
+#[test]
+fn careless_import_keeps_and_never_skips_any_remaining_record() {
+    for seed in seeds(6) {
+        println!("seed {seed}");
+        let fixture = &mut start_seeded_partition(seed, &[("cleanup.policy", "delete")]);
+        let keys = ["a", "b", "c", "d", "e", "f", "g", "h"];
+        keys.iter().for_each(|key| put(fixture, key, Some("value")));
+        let lost = [(); 3].map(|()| Vec::from_iter((1..7).filter(|_| fixture.random_index(3) > 0)));
+        let remaining = Vec::from_iter((0..8).filter(|it| lost.iter().any(|l| !l.contains(it))));
+        println!("lost {lost:?}");
+        leave_to_kafka(fixture, lost.each_ref().map(Vec::as_slice));
+        let mut is_running = [false; 3];
+        for _ in 0..20 {
+            let member = fixture.random_index(3);
+            match is_running[member] {
+                true if fixture.random_index(3) > 0 => {}
+                true => {
+                    let crash = [Crash::Process, Crash::Machine][fixture.random_index(2)];
+                    fixture.cluster.crash(member, crash);
+                    is_running[member] = false;
+                }
+                false => {
+                    fixture.start_node(member);
+                    is_running[member] = true;
+                }
+            }
+            let pause_ms = 1 << fixture.random_index(14);
+            fixture.run_for_ms(pause_ms);
+            for member in 0..3 {
+                if is_running[member] && fixture.is_serving(member) {
+                    assert_skips_no_record(fixture, member, &remaining);
+                }
+            }
+        }
+        start_members(
+            fixture,
+            &Vec::from_iter((0..3).filter(|it| !is_running[*it])),
+        );
+        let expected = Vec::from_iter(remaining.iter().map(|it| keys[*it as usize]));
+        assert_replicas_serve(fixture, &expected);
+        assert_gap_is_closed(fixture);
+    }
+}
+
+/// Checks that each fetch from `member` returns the next records of `remaining`, or none.
+fn assert_skips_no_record(fixture: &mut Fixture, member: usize, remaining: &[i64]) {
+    for (index, &offset) in remaining.iter().enumerate() {
+        let records = fixture
+            .fetch_from(member, &fetch_request(TOPIC, 0, offset))
+            .records;
+        let bytes = records
+            .unwrap_or_default()
+            .into_bytes()
+            .expect("readable records");
+        let batches = Batch::split_stored(bytes).map(|it| it.expect("a valid batch"));
+        let offsets = Vec::from_iter(batches.map(|it| it.header().base_offset.0));
+        assert!(
+            remaining[index..].starts_with(&offsets),
+            "node {member}: {offsets:?}"
+        );
+    }
 }

@@ -49,7 +49,16 @@ pub(crate) fn start_partition_in(
     replicas: &[i32],
     configs: &[(&str, &str)],
 ) -> Fixture {
-    let mut fixture = Fixture::new(layout, properties);
+    create_partition(Fixture::new(layout, properties), replicas, configs)
+}
+
+/// Like [`start_partition`] with three replicas, and with the seed of all random choices.
+pub(crate) fn start_seeded_partition(seed: u64, configs: &[(&str, &str)]) -> Fixture {
+    let fixture = Fixture::with_seed(seed, Layout::Combined(3), PROPERTIES);
+    create_partition(fixture, &[1, 2, 3], configs)
+}
+
+fn create_partition(mut fixture: Fixture, replicas: &[i32], configs: &[(&str, &str)]) -> Fixture {
     fixture.start_nodes();
     fixture.run_for_secs(10);
     let configs: BTreeMap<_, _> = EAGER_COMPACTION.iter().chain(configs).copied().collect();

@@ -10,9 +10,10 @@ use crate::config::LogConfig;
 use crate::error::LogError;
 use crate::expectation::ExpectedLog;
 use crate::files::LogFiles;
-use crate::log::{PartitionLog, Recovery};
+use crate::log::PartitionLog;
 use crate::names::CHANGED_FILES_MARKER;
 use crate::owner_marker::{ForeignOwner, other_owner};
+use crate::recovery::Recovery;
 
 impl LogDirectory {
     /// Opens a partition's log, and recovers it after an unclean shutdown. A new log has no

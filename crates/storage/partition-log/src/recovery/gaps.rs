@@ -4,7 +4,8 @@ use super::ScanEnd;
 use crate::corruption::CorruptRange;
 use crate::directory::Restart;
 use crate::listing::DirectoryListing;
-use crate::log::{PartitionLog, Recovery};
+use crate::log::PartitionLog;
+use crate::recovery::Recovery;
 
 impl PartitionLog {
     /// Handles a gap after the segment at `index`, which was just scanned. Unless compaction or the

@@ -6,7 +6,7 @@ use log_state::{LeaderEpochs, Producers};
 use types::{LeaderEpoch, Now, Offset};
 
 use crate::corruption::CorruptRange;
-use crate::log::Recovery;
+use crate::recovery::Recovery;
 use crate::tail_copy::SetAsideOptions;
 
 pub(super) struct RecoveryState {
