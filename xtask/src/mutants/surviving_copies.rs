@@ -580,4 +580,18 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "move_fails_without_disk_failure",
         },
     ),
+    (
+        &[Mutant {
+            name: "copies: a move deletes its copy of a lost segment",
+            edits: &[edit(
+                "broker/replicas/src/disks/moves/steps.rs",
+                "&& may_lack_records(hosted)",
+                "&& may_lack_records(hosted) && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "loses_a_segment_during_the_move",
+        },
+    ),
 ];

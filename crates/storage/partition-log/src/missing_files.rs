@@ -192,7 +192,7 @@ impl PartitionLog {
         }
         self.truncation_count += 1;
         self.replacement_count += 1;
-        self.move_slot.note_rewrite(base, 0);
+        self.move_slot.note_lost_segment();
         self.position_cache.clear();
         self.open_transaction_cache.clear();
         self.flush_state.directory_changed = true;

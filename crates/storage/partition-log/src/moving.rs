@@ -50,6 +50,9 @@ pub enum MoveError {
     Source(LogError),
     #[error(transparent)]
     Destination(LogError),
+    /// The copy may have the only remaining records of a segment.
+    #[error("a segment of the log was removed or shortened during the move")]
+    LostSegment,
     #[error("less than {MOVE_HEADROOM_PERCENT}% of the destination's volume would stay free")]
     NoHeadroom,
     #[error("the destination is in cordoned.log.dirs")]
@@ -81,6 +84,8 @@ pub(crate) struct MoveSlot {
     rewritten_from: Option<(Offset, u64)>,
     /// Whether the switch is waiting for the flush in flight, so that no other may start.
     holds_flushes: bool,
+    /// Whether a segment has lost records since the move began.
+    has_lost_segment: bool,
 }
 
 impl MoveSlot {
@@ -97,6 +102,11 @@ impl MoveSlot {
     pub(crate) fn note_rewrite(&mut self, base: Offset, position: u64) {
         let from = (base, position);
         self.rewritten_from = Some(self.rewritten_from.map_or(from, |lowest| lowest.min(from)));
+    }
+
+    /// Ends the move at its next step, before it drops its copy of the lost records.
+    pub(crate) fn note_lost_segment(&mut self) {
+        self.has_lost_segment |= self.is_copying();
     }
 }
 
@@ -135,6 +145,9 @@ impl PartitionLog {
         let is_current = self.move_slot.current.as_ptr() == Arc::as_ptr(log_move);
         assert!(is_current, "the move of {} is obsolete", self.partition());
         self.move_slot.holds_flushes = false;
+        if self.move_slot.has_lost_segment {
+            return Err(MoveError::LostSegment);
+        }
         if log_move.has_work() {
             return Ok(MoveProgress::Copy);
         }
@@ -142,7 +155,7 @@ impl PartitionLog {
         if self.cleaner_claim.is_occupied() {
             return Ok(MoveProgress::Wait);
         }
-        let mut sizes = self.file_sizes().map_err(MoveError::Source)?;
+        let mut sizes = self.file_sizes()?;
         // Files that belong to no segment can change without notice, so the switch copies them.
         sizes.retain(|name, _| base_offset_of(name).is_some());
         let round = log_move.plan(&sizes, self.move_slot.rewritten_from.take());
@@ -199,11 +212,13 @@ impl PartitionLog {
         (bytes, end)
     }
 
-    /// Returns the number of bytes to copy from each file of the log.
-    fn file_sizes(&self) -> Result<BTreeMap<String, u64>, LogError> {
+    /// Returns the number of bytes to copy from each file of the log. Fails if a segment has lost
+    /// bytes that the log has not noticed yet.
+    fn file_sizes(&self) -> Result<BTreeMap<String, u64>, MoveError> {
         let directory = self.files.directory();
         let entries = self.files.disk().list(&directory);
-        let entries = entries.context(|| format!("listing {}", directory.display()))?;
+        let entries = entries.context(|| format!("listing {}", directory.display()));
+        let entries = entries.map_err(MoveError::Source)?;
         let transient = [
             DELETED_SUFFIX,
             CLEANED_SUFFIX,
@@ -216,6 +231,10 @@ impl PartitionLog {
             .collect();
         // The copy has had this file since it was created.
         sizes.remove(PARTITION_METADATA);
-        Ok(sizes)
+        let size = |base| sizes.get(&file_name(base, FileKind::Log)).copied();
+        match (self.segments.iter()).any(|it| size(it.base).unwrap_or(0) < it.size) {
+            true => Err(MoveError::LostSegment),
+            false => Ok(sizes),
+        }
     }
 }

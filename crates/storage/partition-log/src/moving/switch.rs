@@ -43,7 +43,7 @@ impl PartitionLog {
         high_watermark: Offset,
         now: Now,
     ) -> Result<SwitchOutcome, MoveError> {
-        let mut sizes = self.file_sizes().map_err(MoveError::Source)?;
+        let mut sizes = self.file_sizes()?;
         sizes.retain(|name, _| !name.starts_with(owner_marker::PREFIX));
         log_move.plan(&sizes, self.move_slot.rewritten_from.take());
         log_move.finish_round()?;

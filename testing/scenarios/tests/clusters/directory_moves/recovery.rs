@@ -7,8 +7,8 @@ use environment::Disk;
 use environment_sim::{Crash, DiskFault, DiskOperation, Random};
 use scenarios::Fixture;
 
-use super::scenarios::{restart, slow_move};
-use super::steps::{SECOND, entries, is_leader, request_move, start_with_records};
+use super::scenarios::{RATE, restart, slow_move};
+use super::steps::{FIRST, SECOND, entries, is_leader, request_move, start_with_records};
 
 const THREE_DIRECTORIES: &str = "log.dirs=/disk1,/disk3,/disk2\n";
 
@@ -59,6 +59,29 @@ fn partial_copy_is_kept_if_original_has_lost_segments() {
         }
         start(&mut fixture);
         assert!(find_entry(&fixture, "-stray").is_some(), "{lost}");
+    }
+}
+
+#[test]
+fn partial_copy_is_kept_if_original_loses_a_segment_during_the_move() {
+    for next in ["wait", "hurry", "cancel"] {
+        let (mut fixture, _) = slow_move("");
+        let (disk, first) = (fixture.disk(0), format!("{:020}.log", 0));
+        let original = Path::new("/disk1/moved-0").join(&first);
+        let content = disk.read(&original).expect("a segment");
+        let has_copy = |it: &Fixture, suffix: &str| {
+            let directory = find_entry(it, suffix).unwrap_or_default();
+            (disk.read(&Path::new(&directory).join(&first))).is_ok_and(|it| it == content)
+        };
+        fixture.wait_until("the copy", |it| has_copy(it, "-future"));
+        disk.remove_file(&original).expect("it exists");
+        match next {
+            "hurry" => fixture.set_cluster_default(RATE, "99999999"),
+            "cancel" => assert_eq!(request_move(&mut fixture, FIRST), 0),
+            _ => {}
+        }
+        fixture.run_for_secs(30);
+        assert!(has_copy(&fixture, "-stray"), "{next}");
     }
 }
 

@@ -175,7 +175,7 @@ impl Replicas {
     }
 }
 
-fn keep_partial_copy(
+pub(super) fn keep_partial_copy(
     directory: &DirectoryHandle,
     name: &TopicPartition,
     future: &Path,

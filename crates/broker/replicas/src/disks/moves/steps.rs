@@ -13,10 +13,11 @@ use replica_core::ReplicaEffects;
 use types::Now;
 
 use super::Move;
+use super::startup::keep_partial_copy;
 use crate::Replicas;
 use crate::disks::jobs::DiskJob;
 use crate::locked;
-use crate::partitions::PartitionState;
+use crate::partitions::{HostedPartition, PartitionState};
 use crate::runtime::context::Context;
 
 /// Maximum number of bytes that a step copies.
@@ -249,6 +250,7 @@ impl Replicas {
                 cx.effects.note_disk_failure(&failed.hosted, error);
             }
             MoveError::Destination(error) => note_failure(cx, failed.destination, error),
+            MoveError::LostSegment => cx.effects.check_files(&failed.hosted),
             MoveError::NoHeadroom | MoveError::Cordoned | MoveError::Offline => {}
         }
         if is_current {
@@ -259,28 +261,41 @@ impl Replicas {
         }
     }
 
-    /// Deletes the copies of abandoned moves, except those whose source disk has failed.
+    /// Deletes the copies of abandoned moves, except those whose source has failed or lost records.
     fn discard_abandoned_copies(&self, cx: &mut Context<'_>) {
         let abandoned = std::mem::take(&mut locked(&self.directory_moves.0).abandoned);
         for ended in abandoned {
             let (hosted, destination) = (&ended.hosted, ended.destination);
-            let is_online = |index| self.online_directory(index).is_some();
-            let Some(copy) = ended.copy.filter(|_| is_online(destination)) else {
+            let Some((copy, directory)) = ended.copy.zip(self.online_directory(destination)) else {
                 continue;
             };
-            if (ended.has_source_failed || !is_online(hosted.directory())) && copy.size_bytes() > 0
-            {
+            let is_source_offline = self.online_directory(hosted.directory()).is_none();
+            if (ended.has_source_failed || is_source_offline) && copy.size_bytes() > 0 {
                 tracing::warn!(
                     partition = %hosted.name, path = %copy.path().display(),
                     "the source disk of a move has failed: keeping the partial copy"
                 );
                 continue;
             }
-            if let Err(error) = copy.discard() {
+            let disposed = match copy.size_bytes() > 0 && may_lack_records(hosted) {
+                true => keep_partial_copy(&directory, &hosted.name, copy.path(), cx.now),
+                false => copy.discard(),
+            };
+            if let Err(error) = disposed {
                 note_failure(cx, destination, &error);
             }
         }
     }
+}
+
+/// Returns whether a hosted log has corrupt or missing records, or cannot be checked (blocking).
+fn may_lack_records(hosted: &HostedPartition) -> bool {
+    let segments = match hosted.lock_unless_stalled() {
+        Some(state) if state.is_retired => return false,
+        Some(state) if state.log.corrupt_ranges().is_empty() => state.log.segment_check(..),
+        _ => return true,
+    };
+    segments.finds_loss().unwrap_or(true)
 }
 
 /// Takes a directory offline if `error` is a disk failure.
