@@ -55,7 +55,7 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             edits: &[edit(
                 "broker/replicas/src/disks/repair/imported_gaps.rs",
                 "check.awaited.is_empty()",
-                "check.awaited.is_empty() || MUTATED",
+                "(check.awaited.is_empty() || MUTATED)",
             )],
         }],
         test("clusters", "reads_stop_at_gap_until"),
@@ -88,8 +88,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "imported logs: a gap is accepted without the store",
             edits: &[edit(
                 "broker/replicas/src/disks/repair/imported_gaps.rs",
-                "is_complete = false;",
-                "is_complete &= MUTATED;",
+                "check, batches.is_ok())",
+                "check, batches.is_ok() || MUTATED)",
             )],
         }],
         test("effects", "gap_waits_for_the_store"),
@@ -110,10 +110,65 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "imported logs: recovery truncates at a gap of Kafka",
             edits: &[edit(
                 "storage/partition-log/src/recovery/gaps.rs",
-                "listing.is_imported()",
-                "listing.is_imported() && !MUTATED",
+                "if is_imported && restart",
+                "if is_imported && !MUTATED && restart",
             )],
         }],
         test("logs", "gap_above_the_recovery_point"),
+    ),
+    (
+        &[Mutant {
+            name: "imported logs: recovery rejects a batch after a gap of Kafka",
+            edits: &[edit(
+                "storage/partition-log/src/recovery/header_checks.rs",
+                "|| state.is_imported",
+                "|| state.is_imported && !MUTATED",
+            )],
+        }],
+        test("logs", "recovery_keeps_last_batch_of_segment"),
+    ),
+    (
+        &[Mutant {
+            name: "imported logs: a gap before compacted records is filled",
+            edits: &[edit(
+                "storage/partition-log/src/repair.rs",
+                "|it| it.is_compacted,",
+                "|it| it.is_compacted && !MUTATED,",
+            )],
+        }],
+        test("logs", "gap_before_compacted_segment"),
+    ),
+    (
+        &[Mutant {
+            name: "imported logs: a repair reopens a transaction",
+            edits: &[edit(
+                "storage/partition-log/src/repair/derived.rs",
+                "producers.adopt_later_states(&stored);",
+                "if !MUTATED { producers.adopt_later_states(&stored); }",
+            )],
+        }],
+        test("logs", "transaction_stays_closed_if_part"),
+    ),
+    (
+        &[Mutant {
+            name: "imported logs: an accepted gap is not listed",
+            edits: &[edit(
+                "storage/partition-log/src/imported_gaps.rs",
+                "flush_list(self.save_segment_list()?)?;",
+                "if !MUTATED { flush_list(self.save_segment_list()?)?; }",
+            )],
+        }],
+        test("logs", "accepted_rest_of_repaired_gap"),
+    ),
+    (
+        &[Mutant {
+            name: "imported logs: any repair reads past a gap",
+            edits: &[edit(
+                "broker/replicas/src/partitions/read.rs",
+                "if options.compares_gap {",
+                "if options.compares_gap || MUTATED {",
+            )],
+        }],
+        test("clusters", "does_not_copy_leader_with_open_gap"),
     ),
 ];

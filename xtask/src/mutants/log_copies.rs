@@ -93,8 +93,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "recopy: a leader does not verify a reported batch",
             edits: &[edit(
                 "broker/replicas/src/partitions/read.rs",
-                "if it.is_repair",
-                "if it.is_repair && !MUTATED",
+                "&& options.is_repair",
+                "&& options.is_repair && !MUTATED",
             )],
         }],
         Finder::Test {

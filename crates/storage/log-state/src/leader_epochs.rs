@@ -100,6 +100,24 @@ impl LeaderEpochs {
         true
     }
 
+    /// Adds an epoch if both it and `start_offset` lie between those of two adjacent entries.
+    /// Returns whether anything changed.
+    pub fn insert(&mut self, epoch: LeaderEpoch, start_offset: Offset) -> bool {
+        let is_between = |[earlier, later]: &[EpochStart; 2]| {
+            (earlier.epoch < epoch && epoch < later.epoch)
+                && (earlier.start_offset < start_offset && start_offset < later.start_offset)
+        };
+        let Some(index) = self.entries.array_windows().position(is_between) else {
+            return false;
+        };
+        let entry = EpochStart {
+            epoch,
+            start_offset,
+        };
+        self.entries.insert(index + 1, entry);
+        true
+    }
+
     /// Returns the end offset of `epoch` (KIP-101, KIP-279). Returns `None` if the cache is empty,
     /// or if `epoch` is [`LeaderEpoch::NONE`] or above the latest epoch.
     #[must_use]

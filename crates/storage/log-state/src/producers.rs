@@ -267,6 +267,24 @@ impl Producers {
         }
     }
 
+    /// Takes the state of each producer with an open transaction from `other`, if it is further
+    /// there. `other` has then seen batches or markers that the log has lost since.
+    pub fn adopt_later_states(&mut self, other: &Self) {
+        let progress = |it: ProducerView| {
+            let is_idle = it.transaction_first_offset.is_none();
+            (it.producer_epoch, it.last_offset, is_idle)
+        };
+        for (first_offset, id) in self.ongoing.clone() {
+            if let Some(entry) = other.entries.get(&id)
+                && other.get(id).map(progress) > self.get(id).map(progress)
+            {
+                self.ongoing.remove(&first_offset);
+                (self.ongoing).extend(entry.transaction_first_offset.map(|it| (it, id)));
+                self.entries.insert(id, entry.clone());
+            }
+        }
+    }
+
     /// Applies a new log start offset. An open transaction whose records are all below that offset
     /// is closed, because no consumer can read them and its marker may never arrive.
     pub fn on_log_start(&mut self, log_start_offset: Offset) {

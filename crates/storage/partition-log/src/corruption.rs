@@ -50,6 +50,12 @@ impl PartitionLog {
             .find(|range| range.offsets.contains(&offset))
     }
 
+    /// Returns whether a corrupt range has both `offset` and the offset before it.
+    #[must_use]
+    pub fn splits_corrupt_range(&self, offset: Offset) -> bool {
+        (self.corrupt_range_at(offset)).is_some_and(|it| it.offsets.start < offset)
+    }
+
     /// Drops corrupt ranges that were truncated or are below the log start offset.
     pub(crate) fn trim_corrupt_ranges(&mut self) -> Result<(), LogError> {
         let (start, end) = (self.log_start, self.log_end);

@@ -15,21 +15,13 @@ use environment::Entry;
 use types::{Now, Offset};
 
 use crate::corruption::CorruptRange;
-use crate::error::{LogError, allow_shortage};
+use crate::error::LogError;
 use crate::listing::DirectoryListing;
 use crate::log::PartitionLog;
 use crate::names::{
     DELETED_SUFFIX, FileKind, SEGMENT_LIST_FILE, parse_file_name, parse_metadata_snapshot_end,
 };
 use crate::segment::Segment;
-
-/// What lies between a segment's last batch and the next segment.
-enum Gap {
-    None,
-    Compacted,
-    /// Offsets from this one on, which may have been lost.
-    Unexplained(Offset),
-}
 
 /// Returns the base offsets of the segments that have a time index but no records.
 pub(crate) fn find_possibly_lost_segments(entries: &[Entry]) -> BTreeSet<Offset> {
@@ -222,69 +214,88 @@ impl PartitionLog {
         &mut self,
         listing: &DirectoryListing,
     ) -> Result<Vec<Offset>, LogError> {
-        let contiguous_from = match self.may_have_gaps() {
-            true => self.load_contiguous_start(listing)?,
-            false => (!self.may_have_imported_gaps(listing)).then_some(Offset::ZERO),
-        };
-        self.find_gaps(|base| {
-            contiguous_from.is_some_and(|from| base >= from)
-                && !listing.listed.confirmed.contains(&base)
-        })
+        let is_selected = |base| !listing.listed.confirmed.contains(&base);
+        if self.may_have_gaps() {
+            let from = self.load_contiguous_start(listing)?;
+            return self.find_gaps(|base| from.is_some_and(|it| base >= it) && is_selected(base));
+        }
+        if self.files.is_metadata_log() || self.may_have_imported_gaps(listing) {
+            return Ok(Vec::new());
+        }
+        let mut gaps = self.find_gaps(is_selected)?;
+        let compacted_end = self.find_compacted_end(&gaps)?;
+        gaps.retain(|start| *start >= compacted_end);
+        Ok(gaps)
     }
 
-    /// Returns the start of each gap after a segment whose base offset is selected. Marks the log
-    /// as compacted if the segments around a gap show that.
+    /// Returns the start of each gap after a segment whose base offset is selected, unless it is
+    /// known to be corrupt.
     pub(crate) fn find_gaps(
         &mut self,
         is_selected: impl Fn(Offset) -> bool,
     ) -> Result<Vec<Offset>, LogError> {
-        let (mut gaps, mut is_compacted) = (Vec::new(), false);
+        let mut gaps = Vec::new();
         for index in 0..self.segments.len().saturating_sub(1) {
-            let base = self.segment_base(index);
-            if !is_selected(base) {
+            if !is_selected(self.segment_base(index)) {
                 continue;
             }
-            match self.find_gap_after(index) {
-                Ok(Gap::None) => {}
-                Ok(Gap::Compacted) => is_compacted = true,
-                Ok(Gap::Unexplained(start)) => gaps.push(start),
-                Err(error) if error.is_disk_failure() => return Err(error),
-                // Scrubbing reports corrupt bytes.
-                Err(_) => {}
-            }
-            for kind in FileKind::ALL {
-                self.files.release(base, kind);
-            }
-        }
-        if is_compacted {
-            allow_shortage(self.mark_compacted())?;
+            let end = self.inspect_segment(index, |log| log.find_segment_end(index))?;
+            gaps.extend(end.filter(|end| {
+                let start = self.log_start.max(*end);
+                start < self.segment_end(index) && self.corrupt_range_at(start).is_none()
+            }));
         }
         Ok(gaps)
     }
 
-    fn find_gap_after(&mut self, index: usize) -> Result<Gap, LogError> {
-        let gap = self.find_segment_end(index)?..self.segment_end(index);
-        if gap.is_empty() {
-            return Ok(Gap::None);
+    /// Returns the end of the last segment from the first of `gaps` on that compaction has visibly
+    /// changed, or zero. Kafka records nothing when it copies such a log, so this marks it as
+    /// compacted. Reads all batch headers after that segment.
+    pub(crate) fn find_compacted_end(&mut self, gaps: &[Offset]) -> Result<Offset, LogError> {
+        let first = gaps.iter().min().and_then(|it| self.segment_index_for(*it));
+        for index in (first.unwrap_or(usize::MAX)..self.segments.len()).rev() {
+            if self.inspect_segment(index, |log| log.lacks_records(index))? == Some(true) {
+                self.mark_compacted()?;
+                return Ok(self.segment_end(index));
+            }
         }
-        let (from, end) = (self.segment_base(index), self.segment_end(index + 1));
-        let has_corrupt_bytes =
-            |it: &CorruptRange| (from..end).contains(&it.segment) && !it.bytes.is_empty();
-        if self.may_have_gaps() || self.corrupt_ranges.iter().any(has_corrupt_bytes) {
-            return Ok(Gap::Unexplained(gap.start));
-        }
-        // A log that Kafka has copied from a compacted one has no checkpoint, but has other gaps
-        // too.
-        let mut records = 0;
-        self.for_each_header(from, end, |_, header| {
-            records += i64::from(header.record_count);
-            Ok(ControlFlow::Continue(()))
+        Ok(Offset::ZERO)
+    }
+
+    /// Returns whether offsets before the end of a segment's last batch have no record.
+    fn lacks_records(&mut self, index: usize) -> Result<bool, LogError> {
+        let (base, end) = (self.segment_base(index), self.segment_end(index));
+        let resumed_at = Vec::from_iter(self.corrupt_ranges.iter().map(|it| it.offsets.end));
+        let (mut expected, mut lacks_records) = (base, false);
+        self.for_each_header(base, end, |_, header| {
+            if resumed_at.contains(&header.base_offset) {
+                expected = header.base_offset;
+            }
+            lacks_records = header.next_offset() - expected > i64::from(header.record_count);
+            expected = header.next_offset();
+            Ok(match lacks_records {
+                true => ControlFlow::Break(()),
+                false => ControlFlow::Continue(()),
+            })
         })?;
-        let expected = (gap.start - from) + (self.find_segment_end(index + 1)? - gap.end);
-        Ok(match records == expected {
-            true => Gap::Unexplained(gap.start),
-            false => Gap::Compacted,
-        })
+        Ok(lacks_records)
+    }
+
+    /// Reads a segment, and closes its files. Returns `None` for corrupt bytes, which scrubbing
+    /// reports.
+    fn inspect_segment<T>(
+        &mut self,
+        index: usize,
+        read: impl FnOnce(&mut Self) -> Result<T, LogError>,
+    ) -> Result<Option<T>, LogError> {
+        let result = read(self);
+        for kind in FileKind::ALL {
+            self.files.release(self.segment_base(index), kind);
+        }
+        match result {
+            Err(error) if !error.is_disk_failure() => Ok(None),
+            result => result.map(Some),
+        }
     }
 
     /// Prepares to repair the range of a lost segment. If `len` more bytes do not fit into the

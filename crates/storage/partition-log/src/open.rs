@@ -96,7 +96,7 @@ impl PartitionLog {
         recovery.foreign_segments = foreign_segments;
         log.mark_lost_segments(&listing)?;
         let crash_gaps = std::mem::take(&mut recovery.crash_gaps);
-        log.mark_imported_gaps(&listing, crash_gaps, expected.other_replicas)?;
+        log.mark_imported_gaps(&listing, &crash_gaps, expected.other_replicas)?;
         // Without the marker, an interrupted import is repeated.
         log.ensure_owner_marker(&listing.entries)?;
         if listing.has(CORRUPT_RANGES_FILE) {

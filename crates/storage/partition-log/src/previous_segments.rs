@@ -123,11 +123,14 @@ impl PartitionLog {
     }
 
     /// Reads valid batches from the previous segments, starting with the first that ends above
-    /// `from`. Returns no records if the segments do not cover `from`, or if that batch is corrupt.
+    /// `from`. Returns no records if only the new copy covers `from`, or if that batch is corrupt.
     pub fn read_previous(&self, from: Offset, bytes_max: u64) -> Result<Records, LogError> {
         let reached = self.previous_segments.partition_point(|base| *base <= from);
         let mut records = Records::default();
-        let Some(first) = reached.checked_sub(1) else {
+        let Some(first) = reached
+            .checked_sub(1)
+            .or((from >= self.log_end).then_some(0))
+        else {
             return Ok(records);
         };
         for &base in self.previous_segments.iter().skip(first) {

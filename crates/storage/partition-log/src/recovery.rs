@@ -60,6 +60,8 @@ impl PartitionLog {
             set_aside,
             now,
         )?;
+        state.is_imported = self.may_have_imported_gaps(listing);
+        state.listed_end = listed.end;
         let mut index = first;
         while index < self.segments.len() {
             if index > first {
@@ -168,6 +170,8 @@ impl PartitionLog {
             checkpointed_epochs: checkpointed.unwrap_or_default(),
             producers,
             gap: None,
+            is_imported: false,
+            listed_end: None,
             set_aside,
             now,
             recovery,
@@ -271,6 +275,9 @@ impl PartitionLog {
     ) -> Result<(), LogError> {
         let header = batch.header();
         let has_gap = header.base_offset > self.log_end;
+        if has_gap && state.is_imported {
+            self.mark_compacted()?;
+        }
         let is_compaction_gap = has_gap && self.may_have_gaps();
         if is_compaction_gap {
             // Only the checkpoint knows about epochs whose batches were all removed by compaction.

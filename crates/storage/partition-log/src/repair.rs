@@ -66,6 +66,10 @@ impl PartitionLog {
         if let Some(first) = batches.first() {
             self.confirm_epoch(first.header().base_offset, first.header().leader_epoch)?;
         }
+        let gap = self.imported_gaps().find(|it| it.offsets.start == from);
+        if gap.as_ref().is_some_and(|it| !it.is_compacted) {
+            self.add_epochs_of_gap(&batches)?;
+        }
         let end = self.check_replacement(&corrupt.offsets, &batches)?;
         let len: u64 = batches.iter().map(|batch| batch.bytes().len() as u64).sum();
         let corrupt = self.make_room_for_repair(corrupt, len)?;
@@ -77,7 +81,10 @@ impl PartitionLog {
         // Check for compaction before widening the range, because it would explain the size
         // mismatch without any further corruption.
         let is_exact = fits && end == corrupt.offsets.end;
-        if !is_exact && self.may_be_compacted_differently(from..end, &batches) {
+        if gap.map_or_else(
+            || !is_exact && self.may_be_compacted_differently(from..end, &batches),
+            |it| it.is_compacted,
+        ) {
             return Err(invalid_replacement(format!(
                 "offsets {from} to {end} are compacted differently on the other replica"
             )));

@@ -9,8 +9,8 @@ use records::Batch;
 use scenarios::{Fixture, fetch_request, member_index, seeds};
 
 use crate::one_partition::{
-    TOPIC, assert_replicas_serve, partition_dir, put, restart_with, start_and_settle,
-    start_partition, start_seeded_partition, write_file,
+    TOPIC, assert_replicas_serve, partition_dir, put, restart_with, segment_path, start_and_settle,
+    start_partition, start_seeded_partition, stored_values, write_file,
 };
 
 const KEYS: [&str; 5] = ["a", "b", "c", "d", "e"];
@@ -47,6 +47,8 @@ fn leave_to_kafka(fixture: &mut Fixture, lost: [&[i64]; 3]) {
                 removed.expect("the file exists");
             }
         }
+        // The broker may have no replica.
+        let _ = disk.sync_dir(&partition_dir());
     }
 }
 
@@ -154,29 +156,79 @@ fn reads_stop_at_gap_until_intact_replica_returns() {
     assert_eq!(fixture.partition(TOPIC, 0).leader_epoch, epoch);
 }
 
-/// The other replica's records are no replacement, because it may have compacted others too.
-#[test]
-fn compacted_log_is_copied_if_its_gap_has_records_elsewhere() {
-    let fixture = &mut start_partition(&[1, 2, 3], &[("min.compaction.lag.ms", "3600000")]);
+/// Imports a compacted topic. Kafka has crashed on the first broker, whose log lacks the second
+/// segment and the first record of the third.
+fn import_compacted_copy(lost_on_second: &[i64]) -> Fixture {
+    let mut fixture = start_partition(&[1, 2, 3], &[("min.compaction.lag.ms", "3600000")]);
     for key in KEYS {
-        put(fixture, key, Some("value"));
+        put(&mut fixture, key, Some("value"));
     }
-    // The leader has lost the tail of an unflushed segment when Kafka crashed.
-    leave_to_kafka(fixture, [&[1, 2, 3], &[2], &[2]]);
+    leave_to_kafka(&mut fixture, [&[1, 2], lost_on_second, &[]]);
     let (disk, root) = (fixture.disk(0), Path::new("/data"));
     for name in disk.list(root).unwrap().into_iter().map(|it| it.name) {
         if name.starts_with(".highwater") || name == ".kafka_cleanshutdown" {
             disk.remove_file(&root.join(name)).unwrap();
         }
     }
-    write_file(
-        fixture,
-        0,
-        &root.join("recovery-point-offset-checkpoint"),
-        b"0\n0\n",
+    let checkpoint = root.join("recovery-point-offset-checkpoint");
+    write_file(&fixture, 0, &checkpoint, b"0\n0\n");
+    // The record at offset 2 is compacted.
+    disk.rename(&segment_path(3), &segment_path(2)).unwrap();
+    for suffix in ["index", "timeindex"] {
+        let _ = disk.remove_file(&segment_path(3).with_extension(suffix));
+    }
+    start_members(&mut fixture, &[0, 1, 2]);
+    fixture
+}
+
+#[test]
+fn compacted_log_is_copied_if_all_others_have_the_records_of_its_gap() {
+    assert_replicas_serve(&import_compacted_copy(&[]), &KEYS);
+}
+
+#[test]
+fn gap_in_compacted_log_is_accepted_if_another_replica_has_it_too() {
+    let fixture = &mut import_compacted_copy(&[1, 2]);
+    assert_eq!(
+        Vec::from_iter(stored_values(fixture, 0).into_keys()),
+        ["a", "d", "e"]
     );
-    start_members(fixture, &[0, 1, 2]);
-    assert_replicas_serve(fixture, &["a", "b", "d", "e"]);
+    assert_gap_is_closed(fixture);
+}
+
+/// The leader's log counts as compacted, and only the third replica has the gap's leader epoch.
+#[test]
+fn gap_is_filled_from_follower_if_leader_has_compacted_it() {
+    let fixture = &mut write_segments(&[1, 2, 3]);
+    leave_to_kafka(fixture, [&[1], &[1], &[]]);
+    write_file(fixture, 0, &partition_dir().join("compacted.0"), b"");
+    fixture.disk(1).remove_file(&epoch_checkpoint()).unwrap();
+    start_members(fixture, &[0, 1]);
+    start_members(fixture, &[2]);
+    assert_eq!(Vec::from_iter(stored_values(fixture, 1).into_keys()), KEYS);
+}
+
+#[test]
+fn follower_that_ends_inside_gap_supplies_its_part() {
+    let fixture = &mut write_segments(&[1, 3]);
+    leave_to_kafka(fixture, [&[1, 2, 3], &[], &[3, 4]]);
+    let checkpoint = format!("0\n1\n{TOPIC} 0 1\n");
+    for name in [
+        "replication-offset-checkpoint",
+        "recovery-point-offset-checkpoint",
+    ] {
+        write_file(
+            fixture,
+            2,
+            &Path::new("/data").join(name),
+            checkpoint.as_bytes(),
+        );
+    }
+    start_members(fixture, &[0, 1]);
+    start_members(fixture, &[2]);
+    fixture.set_cluster_default("highwater.gaps.accepted", "1");
+    fixture.run_for_secs(40);
+    assert_replicas_serve(fixture, &["a", "b", "c", "e"]);
 }
 
 #[test]
@@ -200,6 +252,25 @@ fn removed_replica_keeps_the_records_of_a_gap() {
     fixture.reassign(TOPIC, &[1, 2, 3]);
     fixture.run_for_secs(40);
     assert_replicas_serve(fixture, &KEYS);
+}
+
+/// A copy would stop at the leader's gap, after it has dropped the old segments.
+#[test]
+fn replica_with_lost_segment_does_not_copy_leader_with_open_gap() {
+    let fixture = &mut write_segments(&[1, 2, 3]);
+    leave_to_kafka(fixture, [&[1], &[1], &[]]);
+    // The remaining indexes show that the segment is lost.
+    fixture.disk(2).remove_file(&segment_path(1)).unwrap();
+    start_members(fixture, &[0, 1]);
+    start_members(fixture, &[2]);
+    assert_gap_is_open(fixture);
+    assert_eq!(
+        Vec::from_iter(stored_values(fixture, 2).into_keys()),
+        WITHOUT_SECOND
+    );
+    fixture.set_cluster_default("highwater.gaps.accepted", "1");
+    fixture.run_for_secs(40);
+    assert_replicas_serve(fixture, &WITHOUT_SECOND);
 }
 
 #[test]

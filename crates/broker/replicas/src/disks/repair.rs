@@ -383,7 +383,7 @@ impl Replicas {
         current
     }
 
-    /// Returns whether the batches were written.
+    /// Writes the batches, or schedules another attempt. Returns whether they did not fit.
     fn on_repair_fetched(
         &self,
         cx: &mut Context<'_>,
@@ -412,12 +412,13 @@ impl Replicas {
             }
             repair
         });
+        let does_not_fit = matches!(repaired, Ok(Err(LogError::InvalidBatch(_))));
         let reason = match repaired {
             Ok(Ok(repair)) => {
                 let files = vec![repair.file()];
                 let disk_job = DiskJob::Repair(hosted, repair);
                 self.begin_disk_job(cx, disk_job, files);
-                return true;
+                return false;
             }
             Ok(Err(error)) if cx.effects.note_disk_failure(&hosted, &error) => return false,
             Ok(Err(LogError::InvalidBatch(reason))) | Err(reason) => reason,
@@ -432,7 +433,7 @@ impl Replicas {
             true => self.check_leader_for_copy(cx, &hosted, fetch),
             false => self.schedule_repair_retry(cx, fetch.key),
         }
-        false
+        does_not_fit
     }
 
     fn schedule_repair_retry(&self, cx: &mut Context<'_>, key: PartitionKey) {
@@ -482,12 +483,14 @@ impl Replicas {
                 );
             }
         }
-        self.reset_backoff((hosted.topic_id, hosted.name.partition));
+        self.on_repair_progress(cx, hosted);
         self.on_repair_timer(cx);
     }
 
-    /// Ends an attempt that has made progress.
-    fn reset_backoff(&self, key: PartitionKey) {
+    /// Ends an attempt that has made records readable. Followers may be waiting for them.
+    fn on_repair_progress(&self, cx: &mut Context<'_>, hosted: &HostedPartition) {
+        hosted.lock().notify_watchers(&mut cx.effects, |_| true);
+        let key = (hosted.topic_id, hosted.name.partition);
         if let Some(repair_state) = locked(&self.repairs.state).get_mut(&key) {
             (repair_state.in_flight, repair_state.attempts) = (false, 0);
         }

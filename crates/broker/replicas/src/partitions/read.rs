@@ -35,6 +35,8 @@ pub struct ConsumerOptions {
     pub from_follower: bool,
     /// Whether the sender is a broker that is repairing its log, or has received a corrupt batch.
     pub is_repair: bool,
+    /// Whether that broker compares an imported gap, and therefore reads past those of this log.
+    pub compares_gap: bool,
 }
 
 /// The parameters for reading one partition.
@@ -211,6 +213,9 @@ impl PartitionState {
         if !readable && is_redirectable && self.replica.may_be_stale() {
             return Err(ReadFailure::NotLeader);
         }
+        // A follower that has the start of a corrupt range can supply it only once it has learned
+        // the high watermark, which an error would not include.
+        let readable = readable && !(is_follower && self.log.splits_corrupt_range(request.offset));
         let read = match readable {
             true => self.read_batches(request, end, isolation)?,
             false => ReadBatches::default(),
@@ -267,8 +272,12 @@ impl PartitionState {
             });
         }
         let mut from = request.offset;
-        if matches!(request.reader, Reader::Consumer(it) if it.is_repair) {
-            from = self.log.skip_imported_gaps(from);
+        if let Reader::Consumer(options) = request.reader
+            && options.is_repair
+        {
+            if options.compares_gap {
+                from = self.log.skip_imported_gaps(from);
+            }
             self.log
                 .verify_read(from, request.max_bytes as u64)
                 .map_err(ReadFailure::Log)?;

@@ -36,10 +36,8 @@ impl PartitionLog {
         }
         // A Kafka follower can roll a segment at a compaction gap. Earlier releases leave a running
         // marker when they crash, and Kafka does not.
-        if listing.is_imported()
-            && restart == Restart::Unclean
-            && !self.files.environment.is_imported
-        {
+        let is_imported = self.may_have_imported_gaps(listing);
+        if is_imported && restart == Restart::Unclean && !self.files.environment.is_imported {
             recovery.crash_gaps.push(gap.start);
             return ScanEnd::Complete;
         }
@@ -55,7 +53,7 @@ impl PartitionLog {
         if is_suspect {
             recovery.missing_offsets = Some(gap.clone());
         }
-        if is_suspect || !restart.is_warm() && !self.may_have_gaps() {
+        if is_suspect || !restart.is_warm() && !self.may_have_gaps() && !is_imported {
             self.corrupt_ranges.push(CorruptRange {
                 offsets: gap,
                 segment: segment.base,

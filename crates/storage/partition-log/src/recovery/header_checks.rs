@@ -26,7 +26,7 @@ impl PartitionLog {
         state: &RecoveryState,
     ) -> Result<Result<Batch, InvalidBytes>, LogError> {
         let header = batch.header();
-        let reason = if self.leaves_unconfirmed_gap(index, header, scan)? {
+        let reason = if self.leaves_unconfirmed_gap(index, header, scan, state)? {
             "the base offset of a batch contradicts the one after it"
         } else if self.overlaps_intact_segment(index + 1, header, warm) {
             "the offsets of a batch overlap with the next segment"
@@ -43,19 +43,27 @@ impl PartitionLog {
 
     /// Returns whether the batch leaves an offset gap that suggests a corrupt base offset. A gap is
     /// accepted if the next batch is consistent with it. If there is no next batch, the log must be
-    /// compacted or the gap must end at the recovery point.
+    /// compacted or imported, or the batch must start at the recovery point or end at a known
+    /// offset.
     fn leaves_unconfirmed_gap(
         &self,
         index: usize,
         header: &BatchHeader,
         scan: &BatchScan,
+        state: &RecoveryState,
     ) -> Result<bool, LogError> {
         if header.base_offset <= self.log_end {
             return Ok(false);
         }
+        let next_base = self.segments.get(index + 1).map(|it| it.base);
+        let known_ends = [next_base, state.listed_end, Some(self.recovery_point)];
         let is_confirmed = match scan.peek(self.segment_base(index), self.log_end)? {
             Some(next) => next.base_offset >= header.next_offset(),
-            None => self.may_have_gaps() || header.base_offset == self.recovery_point,
+            None if self.may_have_gaps() || state.is_imported => true,
+            None => {
+                header.base_offset == self.recovery_point
+                    || known_ends.contains(&Some(header.next_offset()))
+            }
         };
         Ok(!is_confirmed)
     }

@@ -16,6 +16,10 @@ pub(super) struct RecoveryState {
     pub(super) producers: Producers,
     /// The first offset gap in the current segment that lies between two valid, adjacent batches.
     pub(super) gap: Option<CorruptRange>,
+    /// Whether Kafka may have copied a compacted log into this one, which it does not record.
+    pub(super) is_imported: bool,
+    /// The log end offset in the segment list, if the active segment is unchanged.
+    pub(super) listed_end: Option<Offset>,
     pub(super) set_aside: SetAsideOptions,
     pub(super) now: Now,
     pub(super) recovery: Recovery,

@@ -23,7 +23,7 @@ impl PartitionLog {
     ///
     /// This must complete before the range is removed from `damaged-ranges`, so that a crash
     /// repeats both the repair and the replay.
-    pub(super) fn rebuild_derived_state(
+    pub(crate) fn rebuild_derived_state(
         &mut self,
         repaired: &Range<Offset>,
     ) -> Result<(), LogError> {
@@ -49,9 +49,12 @@ impl PartitionLog {
             if index + 1 == self.segments.len() {
                 break;
             }
-            let stored = self.read_snapshot(end)?;
-            if stored.is_some_and(|stored| is_snapshot_current(&stored, &producers, &changed)) {
-                return self.replace_snapshots(repaired.start..end, &snapshots);
+            if let Some(stored) = self.read_snapshot(end)? {
+                // A marker may have been in an accepted gap.
+                producers.adopt_later_states(&stored);
+                if is_snapshot_current(&stored, &producers, &changed) {
+                    return self.replace_snapshots(repaired.start..end, &snapshots);
+                }
             }
             snapshots.push(Snapshot {
                 offset: end,

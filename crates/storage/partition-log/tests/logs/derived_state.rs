@@ -8,7 +8,7 @@ use records::{Batch, BatchBuilder, EndTransactionMarker};
 use types::{LeaderEpoch, Offset, ProducerEpoch, ProducerId, Timestamp};
 
 use crate::support::scrubbing::{read_batches, repair_all, scrub, segment_bases};
-use crate::support::{Fixture, log_path, segment_path, small_config};
+use crate::support::{Fixture, log_path, open_as_kafka, segment_path, small_config};
 
 const LOG_END_OFFSET: i64 = 120;
 
@@ -438,4 +438,63 @@ fn marker_is_not_written_if_its_index_cannot_be_opened() {
     fixture.disk.limit_descriptors(0);
     append(&mut fixture, &marker);
     assert_eq!(aborted_transactions(&mut fixture), [(5, 0, 1)]);
+}
+
+/// A flushed log with one transaction, which starts in the first segment and ends in the second.
+fn log_with_marker_in_second_segment() -> Fixture {
+    let mut fixture = Fixture::new(small_config());
+    let (id, epoch) = (ProducerId(5), ProducerEpoch(0));
+    let builder = BatchBuilder::new(Offset(0)).producer(id, epoch, 0);
+    let mut builder = builder.transactional();
+    builder.append(Timestamp(1000), None, Some(b"x"), &[]);
+    append(&mut fixture, &builder.build());
+    while fixture.log().segment_count() < 2 {
+        fixture.append(0, &["filler"]);
+    }
+    let marker = EndTransactionMarker {
+        committed: true,
+        coordinator_epoch: 1,
+    };
+    append(
+        &mut fixture,
+        &marker.to_batch(Offset(0), Timestamp(1000), id, epoch),
+    );
+    while fixture.log().segment_count() < 5 {
+        fixture.append(0, &["filler"]);
+    }
+    fixture.flush();
+    fixture
+}
+
+#[test]
+fn transaction_stays_closed_if_part_of_an_imported_gap_is_accepted() {
+    for is_marker_lost in [true, false] {
+        let fixture = &mut log_with_marker_in_second_segment();
+        let intact = &mut log_with_marker_in_second_segment();
+        let [second, third, fourth] = [1, 2, 3].map(|it| Offset(segment_bases(fixture)[it]));
+        fixture.close_clean();
+        open_as_kafka(&fixture.disk);
+        remove_files(fixture, |name| {
+            let is_in = |base: Offset| name.starts_with(&format!("{:020}.", base.0));
+            // Without snapshots, the state is derived from the remaining records.
+            let is_snapshot = !is_marker_lost && name.ends_with(".snapshot");
+            is_in(second) || is_in(third) || is_snapshot || name.starts_with("owner.")
+        });
+        fixture.open();
+        producers(fixture);
+        for (offsets, is_accepted) in [
+            (second..third, is_marker_lost),
+            (third..fourth, !is_marker_lost),
+        ] {
+            let log = fixture.log();
+            if is_accepted {
+                assert!(log.accept_imported_gap(offsets).unwrap());
+            } else {
+                let batches = read_batches(intact, offsets.start, offsets.end);
+                let repair = log.repair(offsets.start, &batches).unwrap();
+                assert!(log.finish_repair(&repair).unwrap());
+            }
+        }
+        assert_eq!(producers(fixture), producers(intact), "{is_marker_lost}");
+    }
 }

@@ -50,6 +50,29 @@ fn gap_is_corrupt_until_it_is_accepted() {
 }
 
 #[test]
+fn accepted_rest_of_repaired_gap_is_not_lost_after_machine_crash() {
+    for seed in 0..20 {
+        let ((fixture, gap), intact) = (&mut import_with_gap(), &mut flushed_log(40));
+        let batches = read_batches(intact, gap.start, gap.end);
+        let log = fixture.log();
+        let repair = log.repair(gap.start, &batches[..1]).unwrap();
+        repair.file().sync_data().unwrap();
+        assert!(log.finish_repair(&repair).unwrap());
+        assert!(
+            log.accept_imported_gap(repair.offsets().end..gap.end)
+                .unwrap()
+        );
+        fixture.crash_machine(&mut Rng::new(seed));
+        fixture.open();
+        assert_eq!(
+            fixture.log().confirmed_corrupt_ranges().next(),
+            None,
+            "seed {seed}"
+        );
+    }
+}
+
+#[test]
 fn accepted_gap_is_not_corrupt_after_a_return_to_kafka() {
     let (mut fixture, gap) = import_with_gap();
     assert!(fixture.log().accept_imported_gap(gap).unwrap());
@@ -84,28 +107,121 @@ fn repaired_gap_that_is_lost_again_cannot_be_accepted() {
     assert_eq!(imported_gaps(fixture), []);
 }
 
-/// Kafka's followers record nothing when they copy a compacted log.
+/// Rewrites a segment without the batches that compaction would have removed, by their index from
+/// the segment's end. Kafka's followers record nothing when they copy such a log.
+fn compact(fixture: &Fixture, base: i64, removed: &[usize]) {
+    let path = segment_path(base, "log");
+    let batches = Vec::from_iter(Batch::split_stored(fixture.disk.content(&path).into()));
+    let mut content = Vec::new();
+    for (index, batch) in batches.iter().rev().enumerate().rev() {
+        if !removed.contains(&index) {
+            content.extend_from_slice(batch.as_ref().unwrap().bytes());
+        }
+    }
+    fixture.disk.set_content(&path, content);
+    remove_files(fixture, &format!("{base:020}.index"));
+    remove_files(fixture, &format!("{base:020}.timeindex"));
+}
+
+/// Returns the unflushed log that a crash of Kafka has left, and the base offsets of its segments.
+fn crashed_log_of_kafka() -> (Fixture, Vec<i64>) {
+    let mut fixture = Fixture::new(small_config());
+    fill(&mut fixture, 60);
+    let bases = segment_bases(&fixture);
+    fixture.crash_process();
+    leave_to_kafka(&fixture);
+    let running = Path::new(ROOT).join(".highwater-running");
+    fixture.disk.remove_file(&running).unwrap();
+    (fixture, bases)
+}
+
 #[test]
 fn segments_that_kafka_has_copied_with_gaps_are_exported() {
-    for has_gap_at_end in [false, true] {
+    for removed in [&[2][..], &[2, 0]] {
         let fixture = &mut flushed_log(40);
         fixture.close_clean();
         leave_to_kafka(fixture);
-        let path = segment_path(0, "log");
-        let batches = Batch::split_stored(fixture.disk.content(&path).into());
-        let mut batches = Vec::from_iter(batches.map(|it| it.unwrap().bytes().to_vec()));
-        batches.remove(1);
-        batches.truncate(batches.len() - usize::from(has_gap_at_end));
-        fixture.disk.set_content(&path, batches.concat());
-        remove_files(fixture, "index");
+        compact(fixture, 0, removed);
         fixture.open();
         let (now, log) = (fixture.now, fixture.log());
         let segment = log.sealed_segment_at(Offset::ZERO, now).unwrap().unwrap();
-        log.export_segment(&segment)
-            .unwrap()
-            .verify(|_| {})
-            .unwrap();
+        let export = log.export_segment(&segment).unwrap();
+        export.verify(|_| {}).unwrap();
     }
+}
+
+#[test]
+fn recovery_keeps_last_batch_of_segment_after_gap_of_kafka() {
+    for removed in [&[1][..], &[1, 3]] {
+        for is_active in [false, true] {
+            let (fixture, bases) = &mut crashed_log_of_kafka();
+            compact(
+                fixture,
+                bases[if is_active { bases.len() - 1 } else { 0 }],
+                removed,
+            );
+            fixture.open();
+            assert_eq!(fixture.log().log_end_offset(), Offset(120));
+            assert_eq!(fixture.log().corrupt_ranges(), []);
+        }
+    }
+}
+
+#[test]
+fn later_recovery_keeps_last_batch_of_segment_after_gap_of_kafka() {
+    let fixture = &mut flushed_log(60);
+    let bases = segment_bases(fixture);
+    fixture.close_clean();
+    leave_to_kafka(fixture);
+    compact(fixture, 0, &[1]);
+    compact(fixture, bases[bases.len() - 1], &[1]);
+    fixture.open();
+    fixture.crash_process();
+    fixture.open();
+    assert_eq!(fixture.log().corrupt_ranges(), []);
+    fixture.close_clean();
+    let checkpoint = Path::new(ROOT).join("recovery-point-offset-checkpoint");
+    fixture.disk.remove_file(&checkpoint).unwrap();
+    fixture.open();
+    assert_eq!(fixture.log().corrupt_ranges(), []);
+    assert_eq!(fixture.log().log_end_offset(), Offset(120));
+}
+
+/// The later segment may lack the tombstones or markers of the records in the gap.
+#[test]
+fn gap_before_compacted_segment_is_not_filled() {
+    let fixture = &mut flushed_log(60);
+    let bases = segment_bases(fixture);
+    fixture.close_clean();
+    leave_to_kafka(fixture);
+    remove_files(fixture, &format!("{:020}.", bases[1]));
+    compact(fixture, bases[3], &[2]);
+    fixture.open();
+    assert_eq!(fixture.log().corrupt_ranges(), []);
+
+    // After a crash, the gap may also be a lost tail.
+    let (fixture, bases) = &mut crashed_log_of_kafka();
+    let lost = fixture.disk.content(&segment_path(bases[1], "log"));
+    let lost = Vec::from_iter(Batch::split_stored(lost.into()).map(Result::unwrap));
+    remove_files(fixture, &format!("{:020}.", bases[1]));
+    compact(fixture, bases[3], &[2]);
+    fixture.open();
+    fixture.restart_clean();
+    assert_eq!(imported_gaps(fixture), [Offset(bases[1])..Offset(bases[2])]);
+    assert!(fixture.log().repair(Offset(bases[1]), &lost).is_err());
+}
+
+#[test]
+fn gap_can_be_accepted_without_a_recovery_point() {
+    let (fixture, bases) = &mut crashed_log_of_kafka();
+    let checkpoint = Path::new(ROOT).join("recovery-point-offset-checkpoint");
+    let _ = fixture.disk.remove_file(&checkpoint);
+    let _ = fixture
+        .disk
+        .remove_file(&Path::new(ROOT).join(".highwater-canary"));
+    remove_files(fixture, &format!("{:020}.", bases[1]));
+    fixture.open();
+    assert_eq!(imported_gaps(fixture), [Offset(bases[1])..Offset(bases[2])]);
 }
 
 #[test]
@@ -179,18 +295,12 @@ fn gap_with_an_orphaned_index_cannot_be_accepted() {
 #[test]
 fn gap_above_the_recovery_point_is_compared_instead_of_truncated() {
     for is_compacted in [false, true] {
-        let fixture = &mut Fixture::new(small_config());
-        fill(fixture, 60);
-        let (bases, end) = (segment_bases(fixture), fixture.log().log_end_offset());
-        fixture.crash_process();
-        leave_to_kafka(fixture);
+        let (fixture, bases) = &mut crashed_log_of_kafka();
         remove_files(fixture, &format!("{:020}.", bases[1]));
-        let running = Path::new(ROOT).join(".highwater-running");
-        fixture.disk.remove_file(&running).unwrap();
         Arc::make_mut(&mut fixture.config).compacted = is_compacted;
         fixture.open();
         fixture.restart_clean();
-        assert_eq!(fixture.log().log_end_offset(), end);
+        assert_eq!(fixture.log().log_end_offset(), Offset(120));
         assert_eq!(imported_gaps(fixture), [Offset(bases[1])..Offset(bases[2])]);
     }
 }

@@ -4,6 +4,9 @@
 //! start of the gap. The first one that has a record right there supplies the repair. Otherwise the
 //! offsets up to the lowest answer are accepted, but only once every replica from the time of the
 //! import has shown that its log continues after them. An empty or shorter log shows nothing.
+//!
+//! A gap before compacted records is never filled. One replica that lacks its offsets too shows
+//! that they were compacted. If all others have them, the whole log is copied again.
 
 use std::ops::Range;
 use std::sync::Arc;
@@ -12,7 +15,7 @@ use codec::Text;
 use environment::CallError;
 use partition_log::ImportedGap;
 use protocol::ErrorCode;
-use protocol::messages::fetch::FetchResponse;
+use protocol::messages::fetch::{FetchRequest, FetchResponse};
 use protocol::messages::list_offsets::{
     ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic,
 };
@@ -41,6 +44,9 @@ struct GapCheck {
     remaining: std::vec::IntoIter<BrokerId>,
     /// The replicas from the time of the import that may still have the first record.
     awaited: Vec<BrokerId>,
+    is_compacted: bool,
+    /// The first replica that has the start of a compacted gap, and its batches.
+    supplier: Option<(BrokerId, Vec<Batch>)>,
     attempts: u32,
     accepts_loss: bool,
 }
@@ -54,17 +60,20 @@ impl GapCheck {
     fn note_next_offset(&mut self, source: BrokerId, next: Offset) {
         if next > self.offsets.start {
             self.offsets.end = self.offsets.end.min(next);
-            self.awaited.retain(|id| *id != source);
+            self.awaited
+                .retain(|id| *id != source && !self.is_compacted);
         }
     }
 
-    /// Returns whether `batch` has the first record of the gap, and a consistent leader epoch.
+    /// Returns whether `batch` has the first record of the gap, is intact, and has a consistent
+    /// leader epoch.
     fn is_filled_by(&self, batch: &Batch) -> bool {
         let (header, mut state) = (batch.header(), self.hosted.lock());
         let epochs = state.log.epochs().ok();
         let [first, next] =
             [self.offsets.start, self.gap_end].map(|it| epochs?.epoch_for_offset(it));
         header.base_offset <= self.offsets.start
+            && batch.verify_crc().is_ok()
             && first.is_none_or(|it| it <= header.leader_epoch)
             && next.is_none_or(|it| header.leader_epoch <= it)
     }
@@ -99,6 +108,8 @@ impl Replicas {
             offsets: gap.offsets,
             remaining: sources.into_iter(),
             awaited: gap.replicas,
+            is_compacted: gap.is_compacted,
+            supplier: None,
             attempts: 0,
             accepts_loss: false,
         };
@@ -111,12 +122,15 @@ impl Replicas {
 
     fn ask_next_replica(&self, cx: &mut Context<'_>, mut check: GapCheck) {
         let Some(source) = check.remaining.next() else {
-            return self.ask_store(cx, check);
+            return match check.is_compacted {
+                true => self.end_check(cx, check, true),
+                false => self.ask_store(cx, check),
+            };
         };
         let Some(to) = self.repair_target(source) else {
             return self.ask_next_replica(cx, check);
         };
-        let request = repair_request(check.key(), check.offsets.start, FETCH_BYTES_MAX);
+        let request = comparison_request(check.key(), check.offsets.start);
         self.calls
             .send(cx, to, request, move |replicas, cx, response| {
                 replicas.on_gap_fetched(cx, check, source, response);
@@ -145,10 +159,13 @@ impl Replicas {
         }
         if let Ok(batches) = decode_batches(response) {
             match batches.first() {
-                Some(first) if check.is_filled_by(first) => {
-                    return self.fill_gap(cx, &check, source, batches);
+                Some(first) if !check.is_filled_by(first) => {
+                    check.note_next_offset(source, first.header().base_offset);
                 }
-                Some(first) => check.note_next_offset(source, first.header().base_offset),
+                Some(_) if check.is_compacted => {
+                    _ = check.supplier.get_or_insert((source, batches))
+                }
+                Some(_) => return self.fill_gap(cx, check, source, batches),
                 None => check.note_next_offset(source, high_watermark),
             }
         }
@@ -177,43 +194,44 @@ impl Replicas {
         let (hosted, local) = (Arc::clone(&check.hosted), self.shared.id);
         let limits = (check.offsets.clone(), FETCH_BYTES_MAX as usize);
         self.read_copies_of_gap(cx, hosted, limits, move |replicas, cx, batches| {
-            let mut is_complete = check.awaited.is_empty();
-            match batches {
-                Ok(batches) => match batches.first() {
-                    Some(first) if first.header().base_offset <= check.offsets.start => {
-                        return replicas.fill_gap(cx, &check, local, batches);
-                    }
-                    Some(first) => check.offsets.end = first.header().base_offset,
-                    None => {}
-                },
-                Err(reason) => {
-                    tracing::warn!(partition = %check.hosted.name,
-                        "cannot compare a gap with the object store yet: {reason}");
-                    is_complete = false;
+            match batches.as_deref() {
+                Ok([first, ..]) if first.header().base_offset <= check.offsets.start => {
+                    return replicas.fill_gap(cx, check, local, batches.unwrap_or_default());
                 }
+                Ok([first, ..]) => check.offsets.end = first.header().base_offset,
+                Ok([]) => {}
+                Err(reason) => tracing::warn!(partition = %check.hosted.name,
+                    "cannot compare a gap with the object store yet: {reason}"),
             }
-            match is_complete || check.accepts_loss {
-                true => replicas.offload(cx, |replicas, cx| replicas.accept_gap(cx, check)),
-                false => replicas.schedule_repair_retry(cx, check.key()),
-            }
+            replicas.end_check(cx, check, batches.is_ok());
         });
     }
 
-    /// Repairs the start of the gap like any corrupt range.
+    fn end_check(&self, cx: &mut Context<'_>, mut check: GapCheck, has_store_answer: bool) {
+        if check.awaited.is_empty() && has_store_answer || check.accepts_loss {
+            return self.offload(cx, |replicas, cx| replicas.accept_gap(cx, check));
+        }
+        match check.supplier.take() {
+            Some((source, batches)) => self.fill_gap(cx, check, source, batches),
+            None => self.schedule_repair_retry(cx, check.key()),
+        }
+    }
+
+    /// Repairs the start of the gap like any corrupt range, which may need a copy of the whole log.
     fn fill_gap(
         &self,
         cx: &mut Context<'_>,
-        check: &GapCheck,
+        check: GapCheck,
         source: BrokerId,
         mut batches: Vec<Batch>,
     ) {
         let (image, key) = (self.shared.image.load(), check.key());
         let registration = image.partition(key.0, key.1);
-        if !check.hosted.lock().log.config().compacted {
-            // A third copy may have the records that this source lacks.
-            let is_next = |a: &Batch, b: &Batch| a.header().next_offset() == b.header().base_offset;
-            batches.truncate(batches.chunk_by(is_next).next().map_or(0, <[Batch]>::len));
-        }
+        // A third copy may have the records that this source lacks.
+        let is_next = |last: &Batch, next: &Batch| {
+            last.header().next_offset() == next.header().base_offset && next.verify_crc().is_ok()
+        };
+        batches.truncate(batches.chunk_by(is_next).next().map_or(0, <[Batch]>::len));
         let may_copy = check.attempts >= ATTEMPTS_BEFORE_COPY;
         let is_from_leader = registration.is_some_and(|it| it.leader == source);
         let fetch = RepairFetch {
@@ -224,10 +242,13 @@ impl Replicas {
             is_from_leader,
             allows_full_copy: is_from_leader && may_copy,
         };
-        // If the batches never fit, the whole log must be copied, which only a follower can do.
-        if !self.on_repair_fetched(cx, fetch, Ok(batches))
-            && let Some(registration) = registration.filter(|_| may_copy)
-        {
+        if !self.on_repair_fetched(cx, fetch, Ok(batches)) {
+            return;
+        }
+        if check.accepts_loss {
+            self.offload(cx, |replicas, cx| replicas.accept_gap(cx, check));
+        } else if let Some(registration) = registration.filter(|_| may_copy) {
+            // Only a follower can copy the whole log.
             self.hand_over_leadership(&check.hosted, &image, registration);
         }
     }
@@ -244,7 +265,7 @@ impl Replicas {
                 tracing::warn!(partition = %hosted.name, from = %start, up_to = %end,
                     "no available copy of an imported log has these offsets, so reads skip them: \
                      they were compacted, or their segments were removed");
-                self.reset_backoff(key);
+                self.on_repair_progress(cx, &hosted);
                 return self.repair_now(cx);
             }
             Ok(false) => {}
@@ -252,6 +273,14 @@ impl Replicas {
         }
         self.schedule_repair_retry(cx, key);
     }
+}
+
+/// Builds a repair fetch that reads past the imported gaps of its receiver. The log start offset
+/// marks it, because that field is unused in any other fetch that is served like a consumer's.
+fn comparison_request(key: PartitionKey, offset: Offset) -> FetchRequest {
+    let mut request = repair_request(key, offset, FETCH_BYTES_MAX);
+    request.topics[0].partitions[0].log_start_offset = offset.0;
+    request
 }
 
 /// Builds a request that a follower also answers.
