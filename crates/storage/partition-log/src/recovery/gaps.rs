@@ -5,6 +5,7 @@ use crate::corruption::CorruptRange;
 use crate::directory::Restart;
 use crate::listing::DirectoryListing;
 use crate::log::PartitionLog;
+use crate::names::NEEDS_RECOVERY_MARKER;
 use crate::recovery::Recovery;
 
 impl PartitionLog {
@@ -34,10 +35,12 @@ impl PartitionLog {
         if gap.is_empty() || self.is_cleaned_to(gap.end) && !is_replaced {
             return ScanEnd::Complete;
         }
-        // A Kafka follower can roll a segment at a compaction gap. Earlier releases leave a running
-        // marker when they crash, and Kafka does not.
+        // Kafka leaves gaps when it compacts or copies a log. An earlier release does not, and has
+        // crashed if its marker made this restart unclean.
         let is_imported = self.may_have_imported_gaps(listing);
-        if is_imported && restart == Restart::Unclean && !self.files.environment.is_imported {
+        let has_release_crashed =
+            self.files.environment.is_imported && !listing.has(NEEDS_RECOVERY_MARKER);
+        if is_imported && restart == Restart::Unclean && !has_release_crashed {
             recovery.crash_gaps.push(gap.start);
             return ScanEnd::Complete;
         }

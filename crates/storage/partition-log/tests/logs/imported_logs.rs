@@ -2,6 +2,7 @@
 
 use std::ops::Range;
 use std::path::Path;
+use std::slice;
 use std::sync::Arc;
 
 use environment::{Disk as _, OpenMode};
@@ -16,6 +17,12 @@ use crate::support::*;
 fn leave_to_kafka(fixture: &Fixture) {
     open_as_kafka(&fixture.disk);
     remove_files(fixture, "owner.");
+}
+
+fn write_clean_shutdown_marker_of_kafka(fixture: &Fixture) {
+    let path = Path::new(ROOT).join(".kafka_cleanshutdown");
+    let content = br#"{"version":0,"brokerEpoch":7}"#;
+    fixture.disk.write_atomically(&path, content).unwrap();
 }
 
 /// Imports a log without its second segment, and returns the missing offsets.
@@ -40,8 +47,8 @@ fn gap_is_corrupt_until_it_is_accepted() {
     for (open, accepted) in [(&*gap, gap.start..rest.start), (&rest, rest.clone())] {
         fixture.crash_process();
         fixture.open();
-        assert_eq!(fixture.log().corrupt_ranges(), [open.clone()]);
-        assert_eq!(imported_gaps(fixture), [open.clone()]);
+        assert_eq!(fixture.log().corrupt_ranges(), slice::from_ref(open));
+        assert_eq!(imported_gaps(fixture), slice::from_ref(open));
         assert_eq!(fixture.log().skip_imported_gaps(open.start), gap.end);
         assert!(fixture.log().accept_imported_gap(accepted).unwrap());
     }
@@ -88,8 +95,7 @@ fn gap_from_a_second_time_under_kafka_can_be_accepted() {
     let bases = segment_bases(fixture);
     fixture.close_clean();
     open_as_kafka(&fixture.disk);
-    let marker = Path::new(ROOT).join(".kafka_cleanshutdown");
-    (fixture.disk).set_content(&marker, br#"{"version":0,"brokerEpoch":7}"#.to_vec());
+    write_clean_shutdown_marker_of_kafka(fixture);
     remove_files(fixture, &format!("{:020}.", bases[1]));
     fixture.open();
     assert_eq!(imported_gaps(fixture), [Offset(bases[1])..Offset(bases[2])]);
@@ -103,7 +109,7 @@ fn repaired_gap_that_is_lost_again_cannot_be_accepted() {
     remove_files(fixture, &format!("{:020}.", gap.start.0));
     let now = fixture.now;
     let lost = fixture.log().isolate_missing_files(now).unwrap();
-    assert_eq!(lost, [gap.clone()]);
+    assert_eq!(lost, slice::from_ref(gap));
     assert_eq!(imported_gaps(fixture), []);
 }
 
@@ -303,4 +309,17 @@ fn gap_above_the_recovery_point_is_compared_instead_of_truncated() {
         assert_eq!(fixture.log().log_end_offset(), Offset(120));
         assert_eq!(imported_gaps(fixture), [Offset(bases[1])..Offset(bases[2])]);
     }
+}
+
+/// A deleted log has lost its checkpoints, so it is recovered if the deletion is undone.
+#[test]
+fn postponed_recovery_does_not_truncate_at_gap_of_kafka() {
+    let (fixture, bases) = &mut crashed_log_of_kafka();
+    remove_files(fixture, &format!("{:020}.", bases[1]));
+    let marker = log_path().join("needs-recovery");
+    fixture.disk.open(&marker, OpenMode::Create).unwrap();
+    write_clean_shutdown_marker_of_kafka(fixture);
+    Arc::make_mut(&mut fixture.config).compacted = true;
+    fixture.open();
+    assert_eq!(fixture.log().log_end_offset(), Offset(120));
 }
