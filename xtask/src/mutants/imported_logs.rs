@@ -143,8 +143,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "imported logs: a repair reopens a transaction",
             edits: &[edit(
                 "storage/partition-log/src/repair/derived.rs",
-                "producers.adopt_later_states(&stored);",
-                "if !MUTATED { producers.adopt_later_states(&stored); }",
+                "if self.may_have_gaps()",
+                "if self.may_have_gaps() && !MUTATED",
             )],
         }],
         test("logs", "transaction_stays_closed_if_part"),

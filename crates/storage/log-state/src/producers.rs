@@ -267,18 +267,26 @@ impl Producers {
         }
     }
 
-    /// Takes the state of each producer with an open transaction from `other`, if it is further
-    /// there. `other` has then seen batches or markers that the log has lost since.
-    pub fn adopt_later_states(&mut self, other: &Self) {
+    /// Corrects the open transactions of a replay by a `snapshot` of the same offset, which may
+    /// have seen markers that the log has lost since. The lost offsets are below `lost_end`.
+    pub fn adopt_later_states(&mut self, snapshot: &Self, lost_end: Offset) {
         let progress = |it: ProducerView| {
             let is_idle = it.transaction_first_offset.is_none();
             (it.producer_epoch, it.last_offset, is_idle)
         };
         for (first_offset, id) in self.ongoing.clone() {
-            if let Some(entry) = other.entries.get(&id)
-                && other.get(id).map(progress) > self.get(id).map(progress)
-            {
-                self.ongoing.remove(&first_offset);
+            let own = self.get(id);
+            let is_later = match snapshot.get(id) {
+                Some(other) => Some(progress(other)) > own.map(progress),
+                // Only a producer without an open transaction expires.
+                None => own.is_some_and(|it| it.last_offset < Some(lost_end)),
+            };
+            if !is_later {
+                continue;
+            }
+            self.ongoing.remove(&first_offset);
+            self.entries.remove(&id);
+            if let Some(entry) = snapshot.entries.get(&id) {
                 (self.ongoing).extend(entry.transaction_first_offset.map(|it| (it, id)));
                 self.entries.insert(id, entry.clone());
             }

@@ -441,7 +441,7 @@ fn marker_is_not_written_if_its_index_cannot_be_opened() {
 }
 
 /// A flushed log with one transaction, which starts in the first segment and ends in the second.
-fn log_with_marker_in_second_segment() -> Fixture {
+fn log_with_marker_in_second_segment(expires_producer: bool) -> Fixture {
     let mut fixture = Fixture::new(small_config());
     let (id, epoch) = (ProducerId(5), ProducerEpoch(0));
     let builder = BatchBuilder::new(Offset(0)).producer(id, epoch, 0);
@@ -459,6 +459,9 @@ fn log_with_marker_in_second_segment() -> Fixture {
         &mut fixture,
         &marker.to_batch(Offset(0), Timestamp(1000), id, epoch),
     );
+    while expires_producer && !producers(&mut fixture).is_empty() {
+        fixture.log().expire_producers(Timestamp(i64::MAX / 2), 0);
+    }
     while fixture.log().segment_count() < 5 {
         fixture.append(0, &["filler"]);
     }
@@ -468,9 +471,9 @@ fn log_with_marker_in_second_segment() -> Fixture {
 
 #[test]
 fn transaction_stays_closed_if_part_of_an_imported_gap_is_accepted() {
-    for is_marker_lost in [true, false] {
-        let fixture = &mut log_with_marker_in_second_segment();
-        let intact = &mut log_with_marker_in_second_segment();
+    for (is_marker_lost, expires_producer) in [(true, false), (true, true), (false, false)] {
+        let fixture = &mut log_with_marker_in_second_segment(expires_producer);
+        let intact = &mut log_with_marker_in_second_segment(expires_producer);
         let [second, third, fourth] = [1, 2, 3].map(|it| Offset(segment_bases(fixture)[it]));
         fixture.close_clean();
         open_as_kafka(&fixture.disk);
