@@ -7,7 +7,6 @@
 use std::fmt;
 use std::ops::Range;
 
-use records::Batch;
 use types::{BrokerId, Offset};
 
 use crate::corruption::CorruptRange;
@@ -142,16 +141,6 @@ impl PartitionLog {
                 true => gap.offsets.end,
                 false => next,
             })
-    }
-
-    /// Adds the unknown leader epochs of `batches`, which fill an imported gap. A copy of a
-    /// compacted log has only the epochs of its remaining records.
-    pub(crate) fn add_epochs_of_gap(&mut self, batches: &[&Batch]) -> Result<(), LogError> {
-        for header in batches.iter().map(|it| it.header()) {
-            self.epochs_unsaved |=
-                (self.epochs_mut()?).insert(header.leader_epoch, header.base_offset);
-        }
-        self.save_epochs()
     }
 
     /// Lets reads skip `offsets`, if they are still the first ones of an imported gap (blocking).

@@ -15,6 +15,7 @@ use types::{LeaderEpoch, Offset};
 
 use crate::corruption::CorruptRange;
 use crate::error::{IoContext, LogError};
+use crate::imported_gaps::ImportedGap;
 use crate::log::PartitionLog;
 use crate::names::FileKind;
 use crate::scan::{BatchScan, HeaderScan};
@@ -63,13 +64,8 @@ impl PartitionLog {
             .iter()
             .filter(|batch| corrupt.offsets.contains(&batch.header().base_offset));
         let batches: Vec<&Batch> = in_range.collect();
-        if let Some(first) = batches.first() {
-            self.confirm_epoch(first.header().base_offset, first.header().leader_epoch)?;
-        }
         let gap = self.imported_gaps().find(|it| it.offsets.start == from);
-        if gap.as_ref().is_some_and(|it| !it.is_compacted) {
-            self.add_epochs_of_gap(&batches)?;
-        }
+        self.adopt_epochs(&batches, gap.as_ref())?;
         let end = self.check_replacement(&corrupt.offsets, &batches)?;
         let len: u64 = batches.iter().map(|batch| batch.bytes().len() as u64).sum();
         let corrupt = self.make_room_for_repair(corrupt, len)?;
@@ -126,6 +122,26 @@ impl PartitionLog {
             segment: corrupt.segment,
             bytes: written,
         })
+    }
+
+    /// Adds the leader epochs that the log lacks for `batches`. The copy of a compacted log has
+    /// none for its gaps.
+    fn adopt_epochs(
+        &mut self,
+        batches: &[&Batch],
+        gap: Option<&ImportedGap>,
+    ) -> Result<(), LogError> {
+        if let Some(first) = batches.first() {
+            self.confirm_epoch(first.header().base_offset, first.header().leader_epoch)?;
+        }
+        if gap.is_none_or(|it| it.is_compacted) {
+            return Ok(());
+        }
+        for header in batches.iter().map(|it| it.header()) {
+            let is_new = (self.epochs_mut()?).insert(header.leader_epoch, header.base_offset);
+            self.epochs_unsaved |= is_new;
+        }
+        self.save_epochs()
     }
 
     /// Returns whether either replica has compacted the range. The replacement could then lack a

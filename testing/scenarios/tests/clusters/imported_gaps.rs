@@ -165,15 +165,21 @@ fn import_compacted_copy(lost_on_second: &[i64]) -> Fixture {
     }
     leave_to_kafka(&mut fixture, [&[1, 2], lost_on_second, &[]]);
     let (disk, root) = (fixture.disk(0), Path::new("/data"));
-    for name in disk.list(root).unwrap().into_iter().map(|it| it.name) {
+    for name in disk
+        .list(root)
+        .expect("a directory")
+        .into_iter()
+        .map(|it| it.name)
+    {
         if name.starts_with(".highwater") || name == ".kafka_cleanshutdown" {
-            disk.remove_file(&root.join(name)).unwrap();
+            disk.remove_file(&root.join(name)).expect("the file exists");
         }
     }
     let checkpoint = root.join("recovery-point-offset-checkpoint");
     write_file(&fixture, 0, &checkpoint, b"0\n0\n");
     // The record at offset 2 is compacted.
-    disk.rename(&segment_path(3), &segment_path(2)).unwrap();
+    let renamed = disk.rename(&segment_path(3), &segment_path(2));
+    renamed.expect("the segment exists");
     for suffix in ["index", "timeindex"] {
         let _ = disk.remove_file(&segment_path(3).with_extension(suffix));
     }
@@ -331,8 +337,8 @@ fn careless_import_keeps_and_never_skips_any_remaining_record() {
             }
             let pause_ms = 1 << fixture.random_index(14);
             fixture.run_for_ms(pause_ms);
-            for member in 0..3 {
-                if is_running[member] && fixture.is_serving(member) {
+            for member in (0..3).filter(|it| is_running[*it]) {
+                if fixture.is_serving(member) {
                     assert_skips_no_record(fixture, member, &remaining);
                 }
             }

@@ -31,7 +31,7 @@ use types::{BrokerId, Offset};
 use crate::disks::jobs::DiskJob;
 use crate::partitions::{Completeness, CopyReason, HostedPartition};
 use crate::reports::directory_assignments::LeadershipBlock;
-use crate::runtime::calls::{LANE_REPAIR, describe_call_error};
+use crate::runtime::calls::{LANE_REPAIR, Target, describe_call_error};
 use crate::runtime::context::Context;
 use crate::runtime::deadlines::{Task, TimerEvent};
 use crate::runtime::sync::Mutex;
@@ -62,6 +62,16 @@ struct RepairFetch {
     is_from_leader: bool,
     /// Whether to copy the whole log again if the fetched batches do not fit.
     allows_full_copy: bool,
+}
+
+/// An attempt to repair damage other than an imported gap.
+#[derive(Clone, Copy, Debug)]
+struct Attempt {
+    /// Number of consecutive unsuccessful attempts before it.
+    count: u32,
+    /// Selects the source.
+    round: usize,
+    first_corrupt: Option<Offset>,
 }
 
 /// The replicas that need repair. A leaf lock.
@@ -112,11 +122,7 @@ impl Replicas {
         key: PartitionKey,
         offset: Offset,
     ) {
-        let image = self.shared.image.load();
-        if let Some(to) = self
-            .shared
-            .broker_target(&image, leader, LANE_REPAIR, FETCH_TIMEOUT)
-        {
+        if let Some(to) = self.repair_target(leader) {
             // The leader must verify as much as the rejected fetch may have had.
             let max_bytes =
                 i32::try_from(self.shared.config.replica.fetch_bytes_max).unwrap_or(i32::MAX);
@@ -250,6 +256,25 @@ impl Replicas {
             self.check_imported_gap(cx, hosted, sources, gaps.swap_remove(index));
             return false;
         }
+        let attempt = Attempt {
+            count: attempts,
+            round: attempts as usize / turns,
+            first_corrupt: first,
+        };
+        self.repair_damage(cx, hosted, (&image, registration), attempt)
+    }
+
+    /// Starts to repair the first corrupt range, or else an older segment. Returns whether the
+    /// caller must schedule a retry.
+    fn repair_damage(
+        &self,
+        cx: &mut Context<'_>,
+        hosted: &HostedPartition,
+        (image, registration): (&Image, &PartitionRegistration),
+        attempt: Attempt,
+    ) -> bool {
+        let key = (hosted.topic_id, hosted.name.partition);
+        let (attempts, first) = (attempt.count, attempt.first_corrupt);
         // An older segment can be served until the replica has withdrawn.
         let is_urgent = first.is_none() && !self.has_withdrawn(hosted, registration);
         if let Some(repair_state) = locked(&self.repairs.state).get_mut(&key) {
@@ -259,23 +284,16 @@ impl Replicas {
                 attempts.saturating_add(1)
             };
         }
-        if self.hand_over_leadership(hosted, &image, registration) {
+        if self.hand_over_leadership(hosted, image, registration) {
             return true;
         }
-        let sources = self.repair_sources(&image, registration);
+        let sources = self.repair_sources(image, registration);
         // A whole log can only be copied from the leader.
-        let turn = if first.is_some() {
-            attempts as usize / turns
-        } else {
-            0
-        };
+        let turn = first.map_or(0, |_| attempt.round);
         let Some(&source) = sources.get(turn % sources.len().max(1)) else {
             return true;
         };
-        let Some(to) = self
-            .shared
-            .broker_target(&image, source, LANE_REPAIR, FETCH_TIMEOUT)
-        else {
+        let Some(to) = self.repair_target(source) else {
             return true;
         };
         let fetch = RepairFetch {
@@ -368,6 +386,11 @@ impl Replicas {
             }
         }
         sources
+    }
+
+    fn repair_target(&self, broker: BrokerId) -> Option<Target> {
+        let image = self.shared.image.load();
+        (self.shared).broker_target(&image, broker, LANE_REPAIR, FETCH_TIMEOUT)
     }
 
     /// Returns the replica that a response is for. If it is no longer hosted, ends its repair, but

@@ -297,20 +297,7 @@ fn open_log(
             "this replica was once moved to another broker, which may have its records: if the \
              partition stays offline, start that broker or run `highwater explain {name}`");
     }
-    // A crash can bring back truncated records in the unflushed tail, so cap the high watermark at
-    // the flushed offset. The leader will supply the current value.
-    let trusted_end = recovery.flushed_end.unwrap_or(Offset(i64::MAX));
-    let checkpointed = directory.checkpointed_high_watermark(name);
-    let high_watermark = match &recovery.reinstated {
-        // These records count as committed, so that they are set aside again if the leader lacks
-        // them.
-        Some(stray) => stray
-            .removal
-            .filter(|it| !it.is_pinned)
-            .map_or(Offset::MAX, |it| it.committed.end_offset)
-            .min(log.log_end_offset()),
-        None => checkpointed.unwrap_or(Offset::ZERO).min(trusted_end),
-    };
+    let high_watermark = initial_high_watermark(directory, &log, &recovery);
     let may_lack_records =
         log.size_bytes() == 0 || log.has_lost_files() || !recovery.corrupt_ranges.is_empty();
     let producers = log.producers_mut()?;
@@ -326,6 +313,27 @@ fn open_log(
         high_watermark,
         may_lack_records,
     })
+}
+
+fn initial_high_watermark(
+    directory: &LogDirectory,
+    log: &PartitionLog,
+    recovery: &Recovery,
+) -> Offset {
+    // A crash can bring back truncated records in the unflushed tail, so cap the high watermark at
+    // the flushed offset. The leader will supply the current value.
+    let trusted_end = recovery.flushed_end.unwrap_or(Offset(i64::MAX));
+    let checkpointed = directory.checkpointed_high_watermark(log.partition());
+    match &recovery.reinstated {
+        // These records count as committed, so that they are set aside again if the leader lacks
+        // them.
+        Some(stray) => stray
+            .removal
+            .filter(|it| !it.is_pinned)
+            .map_or(Offset::MAX, |it| it.committed.end_offset)
+            .min(log.log_end_offset()),
+        None => checkpointed.unwrap_or(Offset::ZERO).min(trusted_end),
+    }
 }
 
 /// Missing offsets would count in an election against the logs that have their records. The only

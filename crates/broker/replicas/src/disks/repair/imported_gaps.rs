@@ -23,12 +23,8 @@ use protocol::offset_timestamps::EARLIEST;
 use records::Batch;
 use types::{BrokerId, Offset, TopicPartition};
 
-use super::{
-    ATTEMPTS_BEFORE_COPY, FETCH_BYTES_MAX, FETCH_TIMEOUT, RepairFetch, decode_batches,
-    repair_request,
-};
+use super::{ATTEMPTS_BEFORE_COPY, FETCH_BYTES_MAX, RepairFetch, decode_batches, repair_request};
 use crate::partitions::HostedPartition;
-use crate::runtime::calls::{LANE_REPAIR, Target};
 use crate::runtime::context::Context;
 use crate::runtime::deadlines::{Task, TimerEvent};
 use crate::{PartitionKey, Replicas, locked};
@@ -137,11 +133,6 @@ impl Replicas {
             });
     }
 
-    fn repair_target(&self, broker: BrokerId) -> Option<Target> {
-        let image = self.shared.image.load();
-        (self.shared).broker_target(&image, broker, LANE_REPAIR, FETCH_TIMEOUT)
-    }
-
     fn on_gap_fetched(
         &self,
         cx: &mut Context<'_>,
@@ -163,7 +154,7 @@ impl Replicas {
                     check.note_next_offset(source, first.header().base_offset);
                 }
                 Some(_) if check.is_compacted => {
-                    _ = check.supplier.get_or_insert((source, batches))
+                    check.supplier.get_or_insert((source, batches));
                 }
                 Some(_) => return self.fill_gap(cx, check, source, batches),
                 None => check.note_next_offset(source, high_watermark),

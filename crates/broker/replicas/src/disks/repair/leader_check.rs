@@ -9,12 +9,9 @@ use protocol::messages::fetch::FetchResponse;
 use records::Batch;
 use types::Offset;
 
-use super::{
-    COPY_POLL_ATTEMPTS, FETCH_BYTES_MAX, FETCH_TIMEOUT, RepairFetch, decode_batches, repair_request,
-};
+use super::{COPY_POLL_ATTEMPTS, FETCH_BYTES_MAX, RepairFetch, decode_batches, repair_request};
 use crate::partitions::{Completeness, CopyReason, HostedPartition};
 use crate::reports::directory_assignments::LeadershipBlock;
-use crate::runtime::calls::LANE_REPAIR;
 use crate::runtime::context::Context;
 use crate::{Replicas, locked};
 
@@ -76,10 +73,7 @@ impl Replicas {
             }
             return self.schedule_repair_retry(cx, fetch.key);
         }
-        let Some(to) = self
-            .shared
-            .broker_target(&image, fetch.source, LANE_REPAIR, FETCH_TIMEOUT)
-        else {
+        let Some(to) = self.repair_target(fetch.source) else {
             return self.pause_leader_check(cx, fetch);
         };
         self.calls.send(
