@@ -1,11 +1,12 @@
 //! Explains a gap between the end of a segment and the next segment's base offset.
 
+use types::Offset;
+
 use super::ScanEnd;
 use crate::corruption::CorruptRange;
 use crate::directory::Restart;
 use crate::listing::DirectoryListing;
 use crate::log::PartitionLog;
-use crate::names::NEEDS_RECOVERY_MARKER;
 use crate::recovery::Recovery;
 
 impl PartitionLog {
@@ -35,11 +36,12 @@ impl PartitionLog {
         if gap.is_empty() || self.is_cleaned_to(gap.end) && !is_replaced {
             return ScanEnd::Complete;
         }
-        // Kafka leaves gaps when it compacts or copies a log. An earlier release does not, and has
-        // crashed if its marker made this restart unclean.
+        // Kafka leaves gaps when it compacts or copies a log, and an earlier release does not. The
+        // directory's marker says nothing about a log without a recovery point, which may have been
+        // put back.
         let is_imported = self.may_have_imported_gaps(listing);
         let has_release_crashed =
-            self.files.environment.is_imported && !listing.has(NEEDS_RECOVERY_MARKER);
+            self.files.environment.is_imported && self.recovery_point > Offset::ZERO;
         if is_imported && restart == Restart::Unclean && !has_release_crashed {
             recovery.crash_gaps.push(gap.start);
             return ScanEnd::Complete;

@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use environment::{Disk as _, OpenMode};
 use records::Batch;
-use types::Offset;
+use types::{Offset, TopicId};
 
 use crate::missing_files::remove_files;
 use crate::support::scrubbing::*;
@@ -311,15 +311,20 @@ fn gap_above_the_recovery_point_is_compared_instead_of_truncated() {
     }
 }
 
-/// A deleted log has lost its checkpoints, so it is recovered if the deletion is undone.
+/// A log that is put back has lost its checkpoints, so it is recovered even after a clean shutdown.
 #[test]
-fn postponed_recovery_does_not_truncate_at_gap_of_kafka() {
+fn reinstated_log_is_not_truncated_at_gap_of_kafka() {
     let (fixture, bases) = &mut crashed_log_of_kafka();
     remove_files(fixture, &format!("{:020}.", bases[1]));
-    let marker = log_path().join("needs-recovery");
-    fixture.disk.open(&marker, OpenMode::Create).unwrap();
     write_clean_shutdown_marker_of_kafka(fixture);
     Arc::make_mut(&mut fixture.config).compacted = true;
-    fixture.open();
-    assert_eq!(fixture.log().log_end_offset(), Offset(120));
+    let (directory, now) = (fixture.open_directory(), fixture.now);
+    let open = |id| {
+        let (id, config) = (Some(TopicId::from_u128(id)), fixture.config.clone());
+        directory.open_log(&partition(), id, config, now).unwrap()
+    };
+    drop(open(1));
+    let (log, recovery) = open(4711);
+    assert!(recovery.reinstated.is_some());
+    assert_eq!(log.log_end_offset(), Offset(120));
 }
