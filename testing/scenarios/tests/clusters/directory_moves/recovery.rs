@@ -64,7 +64,7 @@ fn partial_copy_is_kept_if_original_has_lost_segments() {
 
 #[test]
 fn partial_copy_is_kept_if_original_loses_a_segment_during_the_move() {
-    for next in ["wait", "hurry", "cancel"] {
+    for next in ["wait", "hurry", "cancel", "replace"] {
         let (mut fixture, _) = slow_move("");
         let (disk, first) = (fixture.disk(0), format!("{:020}.log", 0));
         let original = Path::new("/disk1/moved-0").join(&first);
@@ -78,6 +78,11 @@ fn partial_copy_is_kept_if_original_loses_a_segment_during_the_move() {
         match next {
             "hurry" => fixture.set_cluster_default(RATE, "99999999"),
             "cancel" => assert_eq!(request_move(&mut fixture, FIRST), 0),
+            "replace" => {
+                let other = disk.read(&original.with_file_name(format!("{:020}.log", 4)));
+                let written = disk.write_atomically(&original, &other.expect("a segment"));
+                written.expect("the directory exists");
+            }
             _ => {}
         }
         fixture.run_for_secs(30);

@@ -292,6 +292,8 @@ impl Replicas {
 fn may_lack_records(hosted: &HostedPartition) -> bool {
     let segments = match hosted.lock_unless_stalled() {
         Some(state) if state.is_retired => return false,
+        // The files of a frozen log cannot be read, so the check would find nothing.
+        Some(state) if state.log.protect_directory().is_err() => return true,
         Some(state) if state.log.corrupt_ranges().is_empty() => state.log.segment_check(..),
         _ => return true,
     };
