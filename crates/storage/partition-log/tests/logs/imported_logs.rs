@@ -62,6 +62,10 @@ fn accepted_rest_of_repaired_gap_is_not_lost_after_machine_crash() {
         let ((fixture, gap), intact) = (&mut import_with_gap(), &mut flushed_log(40));
         let batches = read_batches(intact, gap.start, gap.end);
         let log = fixture.log();
+        // The repair then extends the preceding segment.
+        let mut config = small_config();
+        config.segment_bytes *= 2;
+        log.set_config(Arc::new(config));
         let repair = log.repair(gap.start, &batches[..1]).unwrap();
         repair.file().sync_data().unwrap();
         assert!(log.finish_repair(&repair).unwrap());
@@ -69,6 +73,7 @@ fn accepted_rest_of_repaired_gap_is_not_lost_after_machine_crash() {
             log.accept_imported_gap(repair.offsets().end..gap.end)
                 .unwrap()
         );
+        fixture.disk.sync_dir(&log_path()).unwrap();
         fixture.crash_machine(&mut Rng::new(seed));
         fixture.open();
         assert_eq!(
