@@ -131,9 +131,9 @@ impl Replicas {
                     self.register_new_logs(remaining);
                 }
                 let key = (topic.topic_id, PartitionIndex(data.partition_index));
-                let position = self
-                    .fetcher
-                    .with_session(id, |session| session.requested_position(serial, key));
+                let position = self.fetcher.with_session(id, |session| {
+                    session.on_partition_response(serial, key, Offset(data.high_watermark))
+                });
                 let Some(position) = position.flatten() else {
                     continue;
                 };
@@ -146,6 +146,7 @@ impl Replicas {
                 self.throttle_partition(cx, &image, (id, key), bytes);
             }
         }
+        (self.fetcher).with_session(id, |session| session.end_response(serial));
         if !out_of_range.is_empty() {
             self.query_log_ranges(cx, id, out_of_range);
         }

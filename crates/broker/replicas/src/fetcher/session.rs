@@ -6,7 +6,8 @@
 //! removed from the session, so that its records do not wake the waiting fetch.
 //!
 //! Each fetch has a serial number, which is used to discard responses for positions that have
-//! changed since it was sent.
+//! changed since it was sent. The leader does not repeat the high watermark of such a response, so
+//! the session starts over if an idle partition would be left without it.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -52,8 +53,16 @@ struct FollowedPartition {
     position: FetchPosition,
     /// Serial number of the last fetch that listed the partition, or 0 if none in this session has.
     last_fetch_serial: u64,
+    /// The last high watermark that the leader has sent, even if the response was discarded.
+    sent_high_watermark: Offset,
     paused_until: Option<Instant>,
     failures: u32,
+}
+
+impl FollowedPartition {
+    fn lacks_high_watermark(&self) -> bool {
+        self.position.high_watermark < self.sent_high_watermark.min(self.position.offset)
+    }
 }
 
 /// A fetch session with one leader.
@@ -63,6 +72,8 @@ pub(crate) struct Session {
     changed: BTreeSet<PartitionKey>,
     forgotten: BTreeSet<PartitionKey>,
     paused: BTreeSet<(Instant, PartitionKey)>,
+    /// Partitions that need a response, because they lack a high watermark that was already sent.
+    outdated: BTreeSet<PartitionKey>,
     /// Session ID assigned by the leader, or 0 before its first response.
     id: i32,
     /// Session epoch of the next fetch. 0 creates a new session.
@@ -92,16 +103,21 @@ impl Session {
         position: FetchPosition,
     ) {
         let Some(existing) = self.partitions.get_mut(&key) else {
+            // A Kafka leader drops a partition that is both added and forgotten in one request.
+            let is_in_session = self.forgotten.remove(&key);
             let followed = FollowedPartition {
                 generation,
                 position,
                 last_fetch_serial: 0,
+                sent_high_watermark: if is_in_session {
+                    Offset::MAX
+                } else {
+                    Offset::NONE
+                },
                 paused_until: None,
                 failures: 0,
             };
             self.partitions.insert(key, followed);
-            // A Kafka leader drops a partition that is both added and forgotten in one request.
-            self.forgotten.remove(&key);
             self.changed.insert(key);
             return;
         };
@@ -123,6 +139,7 @@ impl Session {
             return;
         };
         self.changed.remove(&key);
+        self.outdated.remove(&key);
         if let Some(until) = followed.paused_until {
             self.paused.remove(&(until, key));
         }
@@ -245,6 +262,9 @@ impl Session {
             if let Some(followed) = self.partitions.get_mut(&key) {
                 followed.last_fetch_serial = serial;
                 partitions.push((key, followed.position));
+                if !is_full && followed.lacks_high_watermark() {
+                    self.outdated.insert(key);
+                }
             }
         }
         let fetch = SessionFetch {
@@ -287,6 +307,7 @@ impl Session {
         self.restart_serial = self.last_serial;
         self.epoch = 0;
         self.forgotten.clear();
+        self.outdated.clear();
         for followed in self.partitions.values_mut() {
             followed.last_fetch_serial = 0;
         }
@@ -311,6 +332,39 @@ impl Session {
     pub(crate) fn retry_now(&mut self) {
         self.failures = 0;
         self.backoff_until = Instant(0);
+    }
+
+    /// Records that the response to fetch `serial` has a partition, and returns its
+    /// [requested position](Self::requested_position). Without one, the caller discards its data.
+    pub(crate) fn on_partition_response(
+        &mut self,
+        serial: u64,
+        key: PartitionKey,
+        high_watermark: Offset,
+    ) -> Option<RequestedPosition> {
+        let requested = self.requested_position(serial, key);
+        let followed = self.partitions.get_mut(&key)?;
+        followed.sent_high_watermark = high_watermark;
+        if requested.is_some() {
+            self.outdated.remove(&key);
+        } else if followed.lacks_high_watermark() {
+            self.outdated.insert(key);
+        }
+        requested
+    }
+
+    /// Restarts the session if the response to fetch `serial` has omitted a partition that needs
+    /// one. Call this after all its partitions.
+    pub(crate) fn end_response(&mut self, serial: u64) {
+        let is_omitted = |key: &&PartitionKey| self.requested_position(serial, **key).is_some();
+        let omitted = Vec::from_iter(self.outdated.iter().filter(is_omitted).copied());
+        for key in omitted {
+            self.outdated.remove(&key);
+            let followed = self.partitions.get(&key);
+            if followed.is_some_and(FollowedPartition::lacks_high_watermark) {
+                return self.force_restart();
+            }
+        }
     }
 
     /// Returns the position that fetch `serial` requested for a partition, or `None` if the
@@ -461,6 +515,53 @@ mod tests {
             .next_fetch(at_millis(0), 4)
             .expect("only one is in flight");
         assert_eq!(listed_partitions(&fetch), [0]);
+    }
+
+    /// Completes fetch `serial` with the high watermark of partition 1, or without that partition.
+    /// Returns whether the response is applied to it.
+    fn respond(session: &mut Session, serial: u64, high_watermark: Option<i64>) -> bool {
+        assert!(session.complete_fetch(serial));
+        session.on_response(serial, 9);
+        let requested =
+            high_watermark.and_then(|it| session.on_partition_response(serial, key(1), Offset(it)));
+        session.end_response(serial);
+        requested.is_some()
+    }
+
+    #[test]
+    fn session_restarts_unless_leader_repeats_discarded_high_watermark() {
+        for is_overtaken in [false, true] {
+            for repeated in [None, Some(15)] {
+                let session = &mut open_session();
+                session.next_fetch(at_millis(0), 2).expect("waits");
+                session.upsert_partition(key(1), 2, position(15));
+                if is_overtaken {
+                    session.next_fetch(at_millis(0), 3).expect("overtakes");
+                }
+                assert!(!respond(session, 2, Some(15)));
+                if !is_overtaken {
+                    session.next_fetch(at_millis(0), 3).expect("sends a fetch");
+                }
+                assert_eq!(respond(session, 3, repeated), repeated.is_some());
+                let fetch = session.next_fetch(at_millis(0), 4).expect("sends a fetch");
+                assert_eq!(fetch.is_full, repeated.is_none());
+            }
+        }
+    }
+
+    #[test]
+    fn session_restarts_if_readded_partition_gets_no_high_watermark() {
+        for (high_watermark, is_full) in [(0, true), (10, false)] {
+            let session = &mut open_session();
+            let mut position = position(10);
+            position.high_watermark = Offset(high_watermark);
+            session.remove(key(1));
+            session.upsert_partition(key(1), 2, position);
+            session.next_fetch(at_millis(0), 2).expect("sends a fetch");
+            respond(session, 2, None);
+            let fetch = session.next_fetch(at_millis(0), 3).expect("sends a fetch");
+            assert_eq!(fetch.is_full, is_full);
+        }
     }
 
     #[test]
