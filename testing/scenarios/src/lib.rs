@@ -25,6 +25,7 @@ mod client;
 mod config_source;
 mod faults;
 mod fixture;
+mod imports;
 mod layout;
 mod produce_fetch;
 mod requests;

@@ -25,8 +25,11 @@ impl Replicas {
         (offsets, bytes_max): (Range<Offset>, usize),
         on_read: impl FnOnce(&Self, &mut Context<'_>, Result<Vec<Batch>, String>) + Send + 'static,
     ) {
-        if !self.shared.config.tiering.enabled || !hosted.may_have_remote_segments() {
+        if !hosted.may_have_remote_segments() {
             return on_read(self, cx, Ok(Vec::new()));
+        }
+        if !self.shared.config.tiering.enabled {
+            return on_read(self, cx, Err(TierProblem::disabled().message));
         }
         self.spawn(cx, |task| async move {
             let batches = read_copies(&task, &hosted, offsets, bytes_max).await;

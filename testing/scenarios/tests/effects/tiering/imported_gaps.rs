@@ -1,8 +1,5 @@
 //! Gaps that the only replica of a tiered partition had before this release first opened it.
 
-use std::path::Path;
-
-use environment::Disk;
 use records::Batch;
 
 use super::*;
@@ -10,18 +7,7 @@ use super::*;
 /// Restarts the broker with a log as Kafka leaves it, and without the segments at `bases`.
 fn import_without(fixture: &mut Fixture, bases: &[i64]) {
     fixture.stop_node(0);
-    let (disk, directory) = (
-        fixture.disk(0),
-        Path::new("/data").join(format!("{TOPIC}-0")),
-    );
-    for entry in disk.list(&directory).expect("a directory") {
-        let name = &entry.name;
-        let is_lost = (bases.iter()).any(|base| name.starts_with(&format!("{base:020}.")));
-        if is_lost || name.starts_with("owner.") || name.ends_with(".deleted") {
-            let removed = disk.remove_file(&directory.join(name));
-            removed.expect("the file exists");
-        }
-    }
+    fixture.leave_log_to_kafka(0, TOPIC, bases);
     fixture.start_node(0);
     fixture.run_for_secs(20);
 }
@@ -57,6 +43,19 @@ fn gap_waits_for_the_store() {
     assert_eq!(first_offset(fixture, 1), None);
     set_store_availability(fixture, StoreAvailability::default());
     time_until(fixture, |it| first_offset(it, 1) == Some(1));
+}
+
+#[test]
+fn gap_waits_while_the_broker_has_no_tiered_storage() {
+    let fixture = &mut start("", &ConfigSource::Unset);
+    write_segments(fixture, TOPIC, 4);
+    wait_for_uploads(fixture, 0, 3);
+    (fixture.cluster).configure(0, "remote.log.storage.system.enable=false\n");
+    import_without(fixture, &[1]);
+    assert_eq!(first_offset(fixture, 1), None);
+    (fixture.cluster).configure(0, "remote.log.storage.system.enable=true\n");
+    import_without(fixture, &[]);
+    assert_eq!(first_offset(fixture, 1), Some(1));
 }
 
 #[test]
