@@ -9,9 +9,9 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         &[Mutant {
             name: "imported logs: a gap is not noticed",
             edits: &[edit(
-                "storage/partition-log/src/imported_gaps.rs",
-                "&& !self.may_have_gaps()",
-                "&& !self.may_have_gaps() && !MUTATED",
+                "storage/partition-log/src/segment_gaps.rs",
+                "(!self.files.is_metadata_log())",
+                "(!self.files.is_metadata_log() && !MUTATED)",
             )],
         }],
         test("clusters", "gap_is_filled_if_any_replica"),
@@ -43,8 +43,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "imported logs: a gap of all replicas counts as lost",
             edits: &[edit(
                 "broker/replicas/src/partitions/read.rs",
-                "self.log.skip_imported_gaps(from)",
-                "if MUTATED { from } else { self.log.skip_imported_gaps(from) }",
+                "self.log.end_of_imported_gap(from)",
+                "self.log.end_of_imported_gap(from).filter(|_| !MUTATED)",
             )],
         }],
         test("clusters", "gap_that_all_replicas_have"),
@@ -53,9 +53,9 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         &[Mutant {
             name: "imported logs: a gap is accepted without an absent replica",
             edits: &[edit(
-                "broker/replicas/src/disks/repair/imported_gaps.rs",
-                "check.awaited.is_empty()",
-                "(check.awaited.is_empty() || MUTATED)",
+                "broker/replicas/src/disks/repair/gap_decision.rs",
+                "replicas.all(is_missing_in)",
+                "(replicas.all(is_missing_in) || MUTATED)",
             )],
         }],
         test("clusters", "reads_stop_at_gap_until"),
@@ -65,9 +65,9 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "imported logs: an empty log confirms a gap",
             edits: &[edit(
                 "broker/replicas/src/disks/repair/imported_gaps.rs",
-                "if next > self.offsets.start {",
-                "self.awaited.retain(|id| !MUTATED || *id != source);\n\
-                 if next > self.offsets.start {",
+                "if next >= end {",
+                "let next = if MUTATED && next <= start { end } else { next };\n\
+                 if next >= end {",
             )],
         }],
         test("clusters", "gap_waits_for_emptied_replica"),
@@ -76,9 +76,9 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         &[Mutant {
             name: "imported logs: a gap is accepted beyond another replica's record",
             edits: &[edit(
-                "broker/replicas/src/disks/repair/imported_gaps.rs",
-                "self.offsets.end.min(next)",
-                "if MUTATED { self.gap_end } else { self.offsets.end.min(next) }",
+                "broker/replicas/src/disks/repair/gap_decision.rs",
+                "end.unwrap_or(",
+                "end.filter(|_| !MUTATED).unwrap_or(",
             )],
         }],
         test("clusters", "gap_gets_the_parts"),
@@ -87,9 +87,9 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         &[Mutant {
             name: "imported logs: a gap is accepted without the store",
             edits: &[edit(
-                "broker/replicas/src/disks/repair/imported_gaps.rs",
-                "check, batches.is_ok())",
-                "check, batches.is_ok() || MUTATED)",
+                "broker/replicas/src/disks/repair/gap_decision.rs",
+                "is_missing_in(Source::Store)",
+                "(is_missing_in(Source::Store) || MUTATED)",
             )],
         }],
         test("effects", "gap_waits_for_the_store"),
@@ -140,35 +140,35 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
     ),
     (
         &[Mutant {
-            name: "imported logs: a repair reopens a transaction",
+            name: "imported logs: a lost marker is not replaced",
             edits: &[edit(
-                "storage/partition-log/src/repair/derived.rs",
-                "if self.may_have_gaps()",
-                "if self.may_have_gaps() && !MUTATED",
+                "storage/partition-log/src/imported_gaps.rs",
+                "|_| !gap.is_compacted",
+                "|_| !gap.is_compacted && !MUTATED",
             )],
         }],
-        test("logs", "transaction_stays_closed_if_part"),
+        test("clusters", "transaction_that_ended_in_gap_is"),
     ),
     (
         &[Mutant {
             name: "imported logs: an accepted gap is not listed",
             edits: &[edit(
                 "storage/partition-log/src/imported_gaps.rs",
-                "flush_list(self.save_segment_list()?)?;",
-                "if !MUTATED { flush_list(self.save_segment_list()?)?; }",
+                "flush_list(self.rewrite_segment_list()?)?;",
+                "if !MUTATED { flush_list(self.rewrite_segment_list()?)?; }",
             )],
         }],
         test("logs", "accepted_rest_of_repaired_gap"),
     ),
     (
         &[Mutant {
-            name: "imported logs: any repair reads past a gap",
+            name: "imported logs: a new marker commits an aborted transaction",
             edits: &[edit(
-                "broker/replicas/src/partitions/read.rs",
-                "if options.compares_gap {",
-                "if options.compares_gap || MUTATED {",
+                "broker/replicas/src/disks/repair/imported_gaps.rs",
+                "it.first_offset < offset.0",
+                "it.first_offset < offset.0 && !MUTATED",
             )],
         }],
-        test("clusters", "does_not_copy_leader_with_open_gap"),
+        test("clusters", "transaction_that_is_aborted_after_gap"),
     ),
 ];

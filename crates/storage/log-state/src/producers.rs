@@ -267,32 +267,6 @@ impl Producers {
         }
     }
 
-    /// Corrects the open transactions of a replay by a `snapshot` of the same offset, which may
-    /// have seen markers that the log has lost since. The lost offsets are below `lost_end`.
-    pub fn adopt_later_states(&mut self, snapshot: &Self, lost_end: Offset) {
-        let progress = |it: ProducerView| {
-            let is_idle = it.transaction_first_offset.is_none();
-            (it.producer_epoch, it.last_offset, is_idle)
-        };
-        for (first_offset, id) in self.ongoing.clone() {
-            let own = self.get(id);
-            let is_later = match snapshot.get(id) {
-                Some(other) => Some(progress(other)) > own.map(progress),
-                // Only a producer without an open transaction expires.
-                None => own.is_some_and(|it| it.last_offset < Some(lost_end)),
-            };
-            if !is_later {
-                continue;
-            }
-            self.ongoing.remove(&first_offset);
-            self.entries.remove(&id);
-            if let Some(entry) = snapshot.entries.get(&id) {
-                (self.ongoing).extend(entry.transaction_first_offset.map(|it| (it, id)));
-                self.entries.insert(id, entry.clone());
-            }
-        }
-    }
-
     /// Applies a new log start offset. An open transaction whose records are all below that offset
     /// is closed, because no consumer can read them and its marker may never arrive.
     pub fn on_log_start(&mut self, log_start_offset: Offset) {

@@ -41,8 +41,8 @@ pub struct ExpectedLog<'a> {
     /// Whether the replica is not known to have all committed records.
     pub is_out_of_sync: bool,
     pub has_other_replicas: bool,
-    /// The other replicas, except for those that are still being added.
-    pub other_replicas: &'a [BrokerId],
+    /// The replicas with which an imported gap is compared.
+    pub gap_sources: &'a [BrokerId],
     /// Whether the log will be made to match that of another replica.
     pub follows_leader: bool,
     /// The share of the volume for the records that recovery sets aside.

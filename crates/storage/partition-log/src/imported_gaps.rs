@@ -7,7 +7,7 @@
 use std::fmt;
 use std::ops::Range;
 
-use types::{BrokerId, Offset};
+use types::{BrokerId, Offset, ProducerId};
 
 use crate::corruption::CorruptRange;
 use crate::error::{LogError, allow_shortage};
@@ -67,35 +67,24 @@ impl PartitionLog {
             && (listing.is_imported() || self.files.environment.is_imported)
     }
 
-    /// Marks the gaps that neither a file nor compaction explains as corrupt. Those at `crash_gaps`
-    /// may be lost tails, even in a compacted log.
-    pub(crate) fn mark_imported_gaps(
+    /// Marks the offsets from `start` to the next segment as an imported gap, unless they are
+    /// deleted or known to be corrupt.
+    pub(crate) fn mark_imported_gap(
         &mut self,
-        listing: &DirectoryListing,
-        crash_gaps: &[Offset],
+        start: Offset,
+        is_compacted: bool,
         replicas: &[BrokerId],
-    ) -> Result<(), LogError> {
-        let mut starts = crash_gaps.to_vec();
-        if self.may_have_imported_gaps(listing) && !self.may_have_gaps() {
-            starts.extend(self.find_gaps(|base| !listing.listed.confirmed.contains(&base))?);
-        }
-        let compacted_end = self.find_compacted_end(&starts)?;
-        for start in starts {
-            let (index, is_compacted) = (self.segment_index_for(start), start < compacted_end);
-            let Some(index) = index.filter(|_| !is_compacted || crash_gaps.contains(&start)) else {
-                continue;
-            };
+    ) {
+        let index = self.segment_index_for(start);
+        if let Some(index) = index.filter(|it| self.is_new_gap(*it, start)) {
             let start = start.max(self.log_start);
-            if start < self.segment_end(index) && self.corrupt_range_at(start).is_none() {
-                self.imported_gaps.push(ImportedGap {
-                    offsets: start..self.segment_end(index),
-                    is_compacted,
-                    replicas: replicas.to_vec(),
-                });
-                self.mark_gap_as_lost(index, start)?;
-            }
+            self.imported_gaps.push(ImportedGap {
+                offsets: start..self.segment_end(index),
+                is_compacted,
+                replicas: replicas.to_vec(),
+            });
+            self.mark_gap_as_lost(index, start);
         }
-        Ok(())
     }
 
     /// Returns the parts of the imported gaps that are neither repaired nor accepted, in ascending
@@ -132,32 +121,52 @@ impl PartitionLog {
         });
     }
 
-    /// Returns `offset`, or the end of the imported gaps that have it. Another replica that
-    /// compares a gap of its own must be able to read from there.
+    /// Returns the first offset after the imported gaps, if `offset` is in one.
     #[must_use]
-    pub fn skip_imported_gaps(&self, offset: Offset) -> Offset {
-        self.imported_gaps()
-            .fold(offset, |next, gap| match gap.offsets.contains(&next) {
-                true => gap.offsets.end,
-                false => next,
-            })
+    pub fn end_of_imported_gap(&self, offset: Offset) -> Option<Offset> {
+        self.imported_gaps().fold(None, |end, gap| {
+            match gap.offsets.contains(&end.unwrap_or(offset)) {
+                true => Some(gap.offsets.end),
+                false => end,
+            }
+        })
     }
 
     /// Lets reads skip `offsets`, if they are still the first ones of an imported gap (blocking).
-    /// Returns whether they are.
-    pub fn accept_imported_gap(&mut self, offsets: Range<Offset>) -> Result<bool, LogError> {
+    /// Returns the number of [lost markers](crate::lost_markers) that were written there, or `None`
+    /// if they are not.
+    ///
+    /// `aborted` has the producers whose transactions from before the gap are aborted in the rest
+    /// of it. If that is unknown, no marker is written.
+    pub fn accept_imported_gap(
+        &mut self,
+        mut offsets: Range<Offset>,
+        aborted: Option<&[ProducerId]>,
+    ) -> Result<Option<usize>, LogError> {
         if self.files.is_closed() {
             return Err(LogError::Closed);
         }
         let is_same =
-            |it: ImportedGap| it.offsets.start == offsets.start && offsets.end <= it.offsets.end;
-        if !self.imported_gaps().any(is_same) {
-            return Ok(false);
+            |it: &ImportedGap| it.offsets.start == offsets.start && offsets.end <= it.offsets.end;
+        let Some(gap) = self.imported_gaps().find(is_same) else {
+            return Ok(None);
+        };
+        let markers = match aborted.filter(|_| !gap.is_compacted) {
+            Some(aborted) => self.replace_lost_markers(&offsets, gap.offsets.end, aborted)?,
+            None => 0,
+        };
+        offsets.start = offsets.start + markers as i64;
+        if !offsets.is_empty() {
+            self.skip_offsets(&offsets)?;
         }
+        Ok(Some(markers))
+    }
+
+    /// Removes `offsets` from the start of their corrupt range.
+    fn skip_offsets(&mut self, offsets: &Range<Offset>) -> Result<(), LogError> {
         self.mark_compacted()?;
         // After a crash, a gap behind a repaired segment that the list lacks would count as lost.
-        self.replacement_count += 1;
-        flush_list(self.save_segment_list()?)?;
+        flush_list(self.rewrite_segment_list()?)?;
         let before = self.corrupt_ranges.clone();
         self.corrupt_ranges.retain_mut(|range| {
             if range.offsets.start == offsets.start {
@@ -169,12 +178,10 @@ impl PartitionLog {
         self.position_cache.clear();
         self.open_transaction_cache.clear();
         // The replay after an earlier repair has stopped at these offsets.
-        if let Err(error) = self.retry_skipping_corruption(|it| it.rebuild_derived_state(&offsets))
-        {
+        if let Err(error) = self.retry_skipping_corruption(|it| it.rebuild_derived_state(offsets)) {
             self.corrupt_ranges = before;
             return Err(error);
         }
-        allow_shortage(self.save_corrupt_ranges())?;
-        Ok(true)
+        allow_shortage(self.save_corrupt_ranges()).map(drop)
     }
 }

@@ -9,7 +9,7 @@
 //! deletion only if a crash may have interrupted that, and never outweighs the segment list.
 
 use std::collections::BTreeSet;
-use std::ops::{ControlFlow, Range};
+use std::ops::Range;
 
 use environment::Entry;
 use types::{Now, Offset};
@@ -138,7 +138,7 @@ impl PartitionLog {
     }
 
     /// Marks the offsets of segments lost from the middle of the log as corrupt, so that reads stop
-    /// there and the records are repaired from another replica.
+    /// there and the records are repaired from another replica. The caller saves the ranges.
     pub(crate) fn mark_lost_segments(
         &mut self,
         listing: &DirectoryListing,
@@ -146,7 +146,6 @@ impl PartitionLog {
         let mut lost_candidates = listing.possibly_lost_segments.clone();
         let listed = &listing.listed.missing;
         lost_candidates.extend(listed);
-        lost_candidates.extend(self.find_unexplained_gaps(listing)?);
         // Indexes are not flushed, so a machine crash may have emptied that of a lost segment.
         for entry in listing.entries.iter().filter(|it| it.len == 0) {
             if let Some((base, FileKind::TimeIndex)) = parse_file_name(&entry.name)
@@ -184,15 +183,15 @@ impl PartitionLog {
             // Evidence may be left from before a truncation. An index may also be left from
             // compaction, unless the preceding segment ends at its base offset.
             if end == base || end < base && listed.contains(&base) {
-                self.mark_gap_as_lost(index, end)?;
+                self.mark_gap_as_lost(index, end);
             }
         }
         Ok(())
     }
 
     /// Marks the offsets from `start`, where the segment at `index` ends, to the next segment as
-    /// corrupt (blocking).
-    pub(crate) fn mark_gap_as_lost(&mut self, index: usize, start: Offset) -> Result<(), LogError> {
+    /// corrupt.
+    pub(crate) fn mark_gap_as_lost(&mut self, index: usize, start: Offset) {
         let offsets = start..self.segment_end(index);
         let Segment { base, size, .. } = self.segments[index];
         self.corrupt_ranges
@@ -204,98 +203,6 @@ impl PartitionLog {
         });
         self.corrupt_ranges.sort_by_key(|range| range.offsets.start);
         self.position_cache.clear();
-        self.save_corrupt_ranges()
-    }
-
-    /// Returns the start of each gap between two segments that compaction does not explain. This
-    /// reads the end of each segment that the list does not confirm. An imported log has
-    /// [its own check](crate::imported_gaps).
-    fn find_unexplained_gaps(
-        &mut self,
-        listing: &DirectoryListing,
-    ) -> Result<Vec<Offset>, LogError> {
-        let is_selected = |base| !listing.listed.confirmed.contains(&base);
-        if self.may_have_gaps() {
-            let from = self.load_contiguous_start(listing)?;
-            return self.find_gaps(|base| from.is_some_and(|it| base >= it) && is_selected(base));
-        }
-        if self.files.is_metadata_log() || self.may_have_imported_gaps(listing) {
-            return Ok(Vec::new());
-        }
-        let mut gaps = self.find_gaps(is_selected)?;
-        let compacted_end = self.find_compacted_end(&gaps)?;
-        gaps.retain(|start| *start >= compacted_end);
-        Ok(gaps)
-    }
-
-    /// Returns the start of each gap after a segment whose base offset is selected, unless it is
-    /// known to be corrupt.
-    pub(crate) fn find_gaps(
-        &mut self,
-        is_selected: impl Fn(Offset) -> bool,
-    ) -> Result<Vec<Offset>, LogError> {
-        let mut gaps = Vec::new();
-        for index in 0..self.segments.len().saturating_sub(1) {
-            if !is_selected(self.segment_base(index)) {
-                continue;
-            }
-            let end = self.inspect_segment(index, |log| log.find_segment_end(index))?;
-            gaps.extend(end.filter(|end| {
-                let start = self.log_start.max(*end);
-                start < self.segment_end(index) && self.corrupt_range_at(start).is_none()
-            }));
-        }
-        Ok(gaps)
-    }
-
-    /// Returns the end of the last segment from the first of `gaps` on that compaction has visibly
-    /// changed, or zero. Kafka records nothing when it copies such a log, so this marks it as
-    /// compacted. Reads all batch headers after that segment.
-    pub(crate) fn find_compacted_end(&mut self, gaps: &[Offset]) -> Result<Offset, LogError> {
-        let first = gaps.iter().min().and_then(|it| self.segment_index_for(*it));
-        for index in (first.unwrap_or(usize::MAX)..self.segments.len()).rev() {
-            if self.inspect_segment(index, |log| log.lacks_records(index))? == Some(true) {
-                self.mark_compacted()?;
-                return Ok(self.segment_end(index));
-            }
-        }
-        Ok(Offset::ZERO)
-    }
-
-    /// Returns whether offsets before the end of a segment's last batch have no record.
-    fn lacks_records(&mut self, index: usize) -> Result<bool, LogError> {
-        let (base, end) = (self.segment_base(index), self.segment_end(index));
-        let resumed_at = Vec::from_iter(self.corrupt_ranges.iter().map(|it| it.offsets.end));
-        let (mut expected, mut lacks_records) = (base, false);
-        self.for_each_header(base, end, |_, header| {
-            if resumed_at.contains(&header.base_offset) {
-                expected = header.base_offset;
-            }
-            lacks_records = header.next_offset() - expected > i64::from(header.record_count);
-            expected = header.next_offset();
-            Ok(match lacks_records {
-                true => ControlFlow::Break(()),
-                false => ControlFlow::Continue(()),
-            })
-        })?;
-        Ok(lacks_records)
-    }
-
-    /// Reads a segment, and closes its files. Returns `None` for corrupt bytes, which scrubbing
-    /// reports.
-    fn inspect_segment<T>(
-        &mut self,
-        index: usize,
-        read: impl FnOnce(&mut Self) -> Result<T, LogError>,
-    ) -> Result<Option<T>, LogError> {
-        let result = read(self);
-        for kind in FileKind::ALL {
-            self.files.release(self.segment_base(index), kind);
-        }
-        match result {
-            Err(error) if !error.is_disk_failure() => Ok(None),
-            result => result.map(Some),
-        }
     }
 
     /// Prepares to repair the range of a lost segment. If `len` more bytes do not fit into the

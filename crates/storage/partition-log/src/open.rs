@@ -94,9 +94,8 @@ impl PartitionLog {
         recovery.ignored_start = ignored_start;
         recovery.had_lost_files = had_lost_files;
         recovery.foreign_segments = foreign_segments;
-        log.mark_lost_segments(&listing)?;
         let crash_gaps = std::mem::take(&mut recovery.crash_gaps);
-        log.mark_imported_gaps(&listing, &crash_gaps, expected.other_replicas)?;
+        log.mark_gaps(&listing, &crash_gaps, expected.gap_sources)?;
         // Without the marker, an interrupted import is repeated.
         log.ensure_owner_marker(&listing.entries)?;
         if listing.has(CORRUPT_RANGES_FILE) {
@@ -113,7 +112,6 @@ impl PartitionLog {
         recovery.deleted_offsets = log.restored_offsets_below_start(restart);
         log.check_for_older_segment(&listing.listed)?;
         log.finish_open(&listing, &orphans, has_lost_indexes, end, restart, now)?;
-        recovery.corrupt_ranges = log.corrupt_ranges();
         Ok((log, recovery))
     }
 

@@ -388,7 +388,6 @@ impl PartitionLog {
         self.set_producers(state.producers);
         self.recovery_point = self.recovery_point.min(self.log_end);
         self.flush_state.directory_changed = true;
-        state.recovery.corrupt_ranges = self.corrupt_ranges();
         Ok(state.recovery)
     }
 }

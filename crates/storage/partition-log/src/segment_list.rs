@@ -398,6 +398,11 @@ impl PartitionLog {
         {
             return Ok(None);
         }
+        self.rewrite_segment_list()
+    }
+
+    /// Like [`Self::save_segment_list`], even if only the size of a segment has changed.
+    pub(crate) fn rewrite_segment_list(&mut self) -> Result<Option<Arc<dyn File>>, LogError> {
         self.segment_list_version = ListVersion::default();
         self.save_segment_list()
     }

@@ -32,23 +32,10 @@ fn write_segments(replicas: &[i32]) -> Fixture {
 
 /// Stops the brokers, the third one first, and leaves their logs as Kafka does. Each log loses its
 /// segments in `lost`.
-fn leave_to_kafka(fixture: &mut Fixture, lost: [&[i64]; 3]) {
+pub(crate) fn leave_to_kafka(fixture: &mut Fixture, lost: [&[i64]; 3]) {
     (0..3).rev().for_each(|member| fixture.stop_node(member));
     for (member, bases) in lost.into_iter().enumerate() {
-        let disk = fixture.disk(member);
-        for entry in disk.list(&partition_dir()).unwrap_or_default() {
-            let name = &entry.name;
-            let is_lost = (bases.iter()).any(|base| name.starts_with(&format!("{base:020}.")));
-            let is_own = ["owner.", "09223372036854775807."]
-                .iter()
-                .any(|it| name.starts_with(it));
-            if is_lost || is_own || name.ends_with(".deleted") {
-                let removed = disk.remove_file(&partition_dir().join(name));
-                removed.expect("the file exists");
-            }
-        }
-        // The broker may have no replica.
-        let _ = disk.sync_dir(&partition_dir());
+        fixture.leave_log_to_kafka(member, TOPIC, bases);
     }
 }
 
@@ -56,7 +43,7 @@ fn epoch_checkpoint() -> PathBuf {
     partition_dir().join("leader-epoch-checkpoint")
 }
 
-fn start_members(fixture: &mut Fixture, members: &[usize]) {
+pub(crate) fn start_members(fixture: &mut Fixture, members: &[usize]) {
     members.iter().for_each(|it| fixture.start_node(*it));
     fixture.run_for_secs(40);
 }
@@ -164,19 +151,8 @@ fn import_compacted_copy(lost_on_second: &[i64]) -> Fixture {
         put(&mut fixture, key, Some("value"));
     }
     leave_to_kafka(&mut fixture, [&[1, 2], lost_on_second, &[]]);
-    let (disk, root) = (fixture.disk(0), Path::new("/data"));
-    for name in disk
-        .list(root)
-        .expect("a directory")
-        .into_iter()
-        .map(|it| it.name)
-    {
-        if name.starts_with(".highwater") || name == ".kafka_cleanshutdown" {
-            disk.remove_file(&root.join(name)).expect("the file exists");
-        }
-    }
-    let checkpoint = root.join("recovery-point-offset-checkpoint");
-    write_file(&fixture, 0, &checkpoint, b"0\n0\n");
+    fixture.imitate_crash_of_kafka(0);
+    let disk = fixture.disk(0);
     // The record at offset 2 is compacted.
     let renamed = disk.rename(&segment_path(3), &segment_path(2));
     renamed.expect("the segment exists");

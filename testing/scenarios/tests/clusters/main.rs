@@ -30,6 +30,7 @@ mod groups;
 mod health;
 mod histories;
 mod imported_gaps;
+mod imported_transactions;
 mod isolation;
 mod isr;
 mod ledger;

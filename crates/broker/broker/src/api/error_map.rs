@@ -97,7 +97,7 @@ pub(crate) fn read_error(failure: &ReadFailure) -> ErrorCode {
         ReadFailure::OutOfRange { .. } => ErrorCode::OffsetOutOfRange,
         ReadFailure::MovedToRemote => ErrorCode::OffsetMovedToTieredStorage,
         // Never OFFSET_OUT_OF_RANGE, which would make consumers skip the records.
-        ReadFailure::Remote => ErrorCode::KafkaStorageError,
+        ReadFailure::Remote | ReadFailure::ImportedGap { .. } => ErrorCode::KafkaStorageError,
         ReadFailure::Log(error) => log_error(error),
     }
 }

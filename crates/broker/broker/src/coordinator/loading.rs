@@ -69,7 +69,6 @@ impl<S: StoredShard> ShardLoader<S> {
                 isolation: Isolation::ReadUncommitted,
                 from_follower: false,
                 is_repair: false,
-                compares_gap: false,
             }),
             offset,
             // Limit each step so that the thread can do other work in between.

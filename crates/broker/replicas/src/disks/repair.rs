@@ -9,6 +9,7 @@
 //! again. If the fetched batches never fit, as can happen in a compacted log, the whole log is
 //! copied again (see `fetcher::recopy`). So is a log with an older compacted segment.
 
+mod gap_decision;
 mod imported_gaps;
 mod leader_check;
 

@@ -272,7 +272,7 @@ fn open_log(
         .collect::<Vec<_>>();
     let ends = (with_entries.iter()).map(|it| it.expected_end(name, Some(new.topic_id)));
     let replicas = partition.replicas.iter().copied();
-    let other_replicas = Vec::from_iter(
+    let gap_sources = Vec::from_iter(
         replicas.filter(|id| *id != local && !partition.adding_replicas.contains(id)),
     );
     let expected = ExpectedLog {
@@ -282,7 +282,7 @@ fn open_log(
         is_out_of_sync: !partition.counts_as_complete(local),
         branches: Some(&partition.branches),
         has_other_replicas: partition.replicas != [local],
-        other_replicas: &other_replicas,
+        gap_sources: &gap_sources,
         follows_leader: partition.has_other_leader(local),
         stray_percent_max: new.settings.stray_percent_max,
     };
@@ -299,7 +299,7 @@ fn open_log(
     }
     let high_watermark = initial_high_watermark(directory, &log, &recovery);
     let may_lack_records =
-        log.size_bytes() == 0 || log.has_lost_files() || !recovery.corrupt_ranges.is_empty();
+        log.size_bytes() == 0 || log.has_lost_files() || !log.corrupt_ranges().is_empty();
     let producers = log.producers_mut()?;
     producers.on_high_watermark(high_watermark);
     log_open_transactions(name, producers);

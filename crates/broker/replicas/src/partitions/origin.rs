@@ -230,7 +230,7 @@ impl Origins<'_> {
             let lacks_end = missing.is_some_and(|it| it.end > log.log_end_offset());
             // A replicated log also keeps its marker while it waits for a repair.
             let awaits_repair =
-                partition.replicas != [self.local] && !recovery.corrupt_ranges.is_empty();
+                partition.replicas != [self.local] && !log.corrupt_ranges().is_empty();
             (lacks_end || is_unlisted && !awaits_repair).then_some(Cause::MissingEnd)
         };
         // Such an original is in use again, or is reported as a stray.

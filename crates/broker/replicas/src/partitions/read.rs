@@ -35,8 +35,6 @@ pub struct ConsumerOptions {
     pub from_follower: bool,
     /// Whether the sender is a broker that is repairing its log, or has received a corrupt batch.
     pub is_repair: bool,
-    /// Whether that broker compares an imported gap, and therefore reads past those of this log.
-    pub compares_gap: bool,
 }
 
 /// The parameters for reading one partition.
@@ -101,6 +99,10 @@ pub enum ReadFailure {
     MovedToRemote,
     /// The records are only in remote storage, and cannot be read from there.
     Remote,
+    /// A repair fetch asked for offsets that were missing when the log was imported.
+    ImportedGap {
+        end: Offset,
+    },
     Log(LogError),
 }
 
@@ -271,12 +273,12 @@ impl PartitionState {
                 ..ReadBatches::default()
             });
         }
-        let mut from = request.offset;
+        let from = request.offset;
         if let Reader::Consumer(options) = request.reader
             && options.is_repair
         {
-            if options.compares_gap {
-                from = self.log.skip_imported_gaps(from);
+            if let Some(end) = self.log.end_of_imported_gap(from) {
+                return Err(ReadFailure::ImportedGap { end });
             }
             self.log
                 .verify_read(from, request.max_bytes as u64)

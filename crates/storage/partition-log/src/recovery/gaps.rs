@@ -37,8 +37,8 @@ impl PartitionLog {
             return ScanEnd::Complete;
         }
         // Kafka leaves gaps when it compacts or copies a log, and an earlier release does not. The
-        // directory's marker says nothing about a log without a recovery point, which may have been
-        // put back.
+        // directory's marker says nothing about a log without a recovery point, which this run or
+        // an interrupted one may have put back.
         let is_imported = self.may_have_imported_gaps(listing);
         let has_release_crashed =
             self.files.environment.is_imported && self.recovery_point > Offset::ZERO;

@@ -30,8 +30,6 @@ pub struct Recovery {
     /// records that were truncated before the crash may have reappeared. `None` if the restart did
     /// not lose any writes.
     pub flushed_end: Option<Offset>,
-    /// Corrupt offset ranges. Reading them fails, but the rest of the log is readable.
-    pub corrupt_ranges: Vec<Range<Offset>>,
     /// Offsets that were lost because segment files were shortened, or have disappeared from the
     /// start or end of the log.
     pub missing_offsets: Option<Range<Offset>>,

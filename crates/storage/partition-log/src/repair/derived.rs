@@ -1,7 +1,7 @@
 //! Rebuilds the transaction indexes, producer snapshots and in-memory producer state after a
 //! repair. They were computed without the batches that the repair has restored.
 
-use std::ops::{ControlFlow, Range};
+use std::ops::Range;
 
 use log_state::{ProducerView, Producers};
 use types::Offset;
@@ -49,13 +49,10 @@ impl PartitionLog {
             if index + 1 == self.segments.len() {
                 break;
             }
-            if let Some(stored) = self.read_snapshot(end)? {
-                if self.may_have_gaps() {
-                    self.close_ended_transactions(&mut producers, &stored, end)?;
-                }
-                if is_snapshot_current(&stored, &producers, &changed) {
-                    return self.replace_snapshots(repaired.start..end, &snapshots);
-                }
+            if let Some(stored) = self.read_snapshot(end)?
+                && is_snapshot_current(&stored, &producers, &changed)
+            {
+                return self.replace_snapshots(repaired.start..end, &snapshots);
             }
             snapshots.push(Snapshot {
                 offset: end,
@@ -69,35 +66,7 @@ impl PartitionLog {
         self.replace_snapshots(repaired.start..Offset::MAX, &snapshots)
     }
 
-    /// Corrects a replay by the `stored` snapshot at `end`, which may have seen markers that were
-    /// in an accepted gap.
-    fn close_ended_transactions(
-        &mut self,
-        replayed: &mut Producers,
-        stored: &Producers,
-        end: Offset,
-    ) -> Result<(), LogError> {
-        // A snapshot lacks a producer if it has expired, or if its batches were being repaired.
-        // Only a gap after those batches suggests the former.
-        let unknown = (replayed.iter())
-            .filter(|it| stored.get(it.producer_id).is_none())
-            .filter_map(|it| it.transaction_first_offset.and(it.last_offset));
-        let mut gap_end = Offset::ZERO;
-        if let Some(mut expected) = unknown.min() {
-            self.for_each_header(expected, end, |_, header| {
-                if header.base_offset > expected {
-                    gap_end = header.base_offset;
-                }
-                expected = expected.max(header.next_offset());
-                Ok(ControlFlow::Continue(()))
-            })?;
-            gap_end = if expected < end { end } else { gap_end };
-        }
-        replayed.adopt_later_states(stored, gap_end);
-        Ok(())
-    }
-
-    fn producers_before_repair(&mut self, index: usize) -> Result<Producers, LogError> {
+    pub(crate) fn producers_before_repair(&mut self, index: usize) -> Result<Producers, LogError> {
         let (live, mut producers) = (self.first_live_segment(), Producers::new());
         if !self.is_cleaned_to(self.segment_base(index).next()) {
             return self.producers_at_segment(index, live, producers);

@@ -97,7 +97,7 @@ fn corruption_in_small_log_is_reported_and_not_truncated() {
     *content.last_mut().unwrap() ^= 1;
     fixture.disk.set_content(&segment_path(0, "log"), content);
     fixture.open();
-    assert_eq!(fixture.recovery.corrupt_ranges, [Offset(2)..Offset(3)]);
+    assert_eq!(fixture.log().corrupt_ranges(), [Offset(2)..Offset(3)]);
     assert_eq!(fixture.log().log_end_offset(), Offset(3));
 }
 
@@ -111,7 +111,7 @@ fn corrupt_leader_epoch_in_small_log_is_reported() {
     content[last_epoch] ^= 1;
     fixture.disk.set_content(&segment_path(0, "log"), content);
     fixture.open();
-    assert_eq!(fixture.recovery.corrupt_ranges, [Offset(2)..Offset(3)]);
+    assert_eq!(fixture.log().corrupt_ranges(), [Offset(2)..Offset(3)]);
 }
 
 #[test]
@@ -120,7 +120,7 @@ fn lost_segment_of_small_log_is_reported() {
     fixture.close_in_bulk();
     fixture.disk.remove_file(&segment_path(0, "log")).unwrap();
     fixture.open();
-    assert_eq!(fixture.recovery.corrupt_ranges, [Offset(0)..Offset(3)]);
+    assert_eq!(fixture.log().corrupt_ranges(), [Offset(0)..Offset(3)]);
     assert_eq!(fixture.log().log_end_offset(), Offset(3));
 }
 

@@ -78,7 +78,7 @@ impl CompactionFixture {
 
     fn open(&mut self) {
         let recovery = self.open_corrupt();
-        assert!(recovery.corrupt_ranges.is_empty(), "{recovery:?}");
+        assert_eq!(self.log().corrupt_ranges(), [], "{recovery:?}");
     }
 
     fn open_corrupt(&mut self) -> partition_log::Recovery {

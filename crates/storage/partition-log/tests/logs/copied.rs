@@ -42,7 +42,7 @@ fn lost_segment_above_recovery_point_truncates_nothing() {
         .unwrap();
     fixture.open();
     let lost = Offset(bases[1])..Offset(bases[2]);
-    assert_eq!(fixture.recovery.corrupt_ranges, [lost]);
+    assert_eq!(fixture.log().corrupt_ranges(), [lost]);
 }
 
 #[test]
@@ -56,7 +56,7 @@ fn corrupt_batch_truncates_nothing_after_checkpoint_was_deleted() {
         corrupt_first_batch(&fixture);
         fixture.open();
         assert_eq!(fixture.log().log_end_offset(), Offset(80));
-        assert_eq!(fixture.recovery.corrupt_ranges.len(), 1);
+        assert_eq!(fixture.log().corrupt_ranges().len(), 1);
     }
 }
 

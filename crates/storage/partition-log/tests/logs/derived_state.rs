@@ -1,6 +1,8 @@
 //! Transaction indexes and producer state are rebuilt when their files are lost or corrupt, and
 //! when the batches they were derived from are repaired.
 
+use std::ops::Range;
+
 use environment::Disk as _;
 use log_state::ProducerView;
 use partition_log::{LeaderBatch, LogError};
@@ -469,35 +471,72 @@ fn log_with_marker_in_second_segment(expires_producer: bool) -> Fixture {
     fixture
 }
 
+/// Imports a log without its second and third segment, and returns their offsets.
+fn import_with_gap(fixture: &mut Fixture) -> [Range<Offset>; 2] {
+    let [second, third, fourth] = [1, 2, 3].map(|it| Offset(segment_bases(fixture)[it]));
+    fixture.close_clean();
+    open_as_kafka(&fixture.disk);
+    remove_files(fixture, |name| {
+        let is_in = |base: Offset| name.starts_with(&format!("{:020}.", base.0));
+        is_in(second) || is_in(third) || name.starts_with("owner.")
+    });
+    fixture.open();
+    [second..third, third..fourth]
+}
+
+fn fill_gap(fixture: &mut Fixture, intact: &mut Fixture, offsets: Range<Offset>) {
+    let (log, batches) = (
+        fixture.log(),
+        read_batches(intact, offsets.start, offsets.end),
+    );
+    let repair = log.repair(offsets.start, &batches).unwrap();
+    assert!(log.finish_repair(&repair).unwrap());
+}
+
+fn is_stable(fixture: &mut Fixture) -> bool {
+    (producers(fixture).iter()).all(|it| it.transaction_first_offset.is_none())
+}
+
 #[test]
-fn transaction_stays_closed_if_part_of_an_imported_gap_is_accepted() {
-    for (is_marker_lost, expires_producer) in [(true, false), (true, true), (false, false)] {
+fn transaction_stays_closed_if_its_marker_was_in_an_accepted_gap() {
+    for expires_producer in [false, true] {
         let fixture = &mut log_with_marker_in_second_segment(expires_producer);
         let intact = &mut log_with_marker_in_second_segment(expires_producer);
-        let [second, third, fourth] = [1, 2, 3].map(|it| Offset(segment_bases(fixture)[it]));
+        let [lost, rest] = import_with_gap(fixture);
+        let markers = fixture.log().accept_imported_gap(lost, Some(&[]));
+        assert_eq!(markers.unwrap(), Some(1));
+        fill_gap(fixture, intact, rest);
+        assert!(is_stable(fixture));
+
         fixture.close_clean();
-        open_as_kafka(&fixture.disk);
-        remove_files(fixture, |name| {
-            let is_in = |base: Offset| name.starts_with(&format!("{:020}.", base.0));
-            // Without snapshots, the state is derived from the remaining records.
-            let is_snapshot = !is_marker_lost && name.ends_with(".snapshot");
-            is_in(second) || is_in(third) || is_snapshot || name.starts_with("owner.")
-        });
+        remove_files(fixture, |name| name.ends_with(".snapshot"));
         fixture.open();
-        producers(fixture);
-        for (offsets, is_accepted) in [
-            (second..third, is_marker_lost),
-            (third..fourth, !is_marker_lost),
-        ] {
-            let log = fixture.log();
-            if is_accepted {
-                assert!(log.accept_imported_gap(offsets).unwrap());
-            } else {
-                let batches = read_batches(intact, offsets.start, offsets.end);
-                let repair = log.repair(offsets.start, &batches).unwrap();
-                assert!(log.finish_repair(&repair).unwrap());
-            }
-        }
-        assert_eq!(producers(fixture), producers(intact), "{is_marker_lost}");
+        assert!(is_stable(fixture));
+        assert_eq!(fixture.log().corrupt_ranges(), []);
     }
+}
+
+#[test]
+fn no_marker_is_written_if_the_rest_of_the_gap_may_abort_the_transaction() {
+    for aborted in [None, Some(&[ProducerId(5)][..])] {
+        let fixture = &mut log_with_marker_in_second_segment(false);
+        let [lost, _] = import_with_gap(fixture);
+        let markers = fixture.log().accept_imported_gap(lost, aborted);
+        assert_eq!(markers.unwrap(), Some(0));
+    }
+}
+
+#[test]
+fn acceptance_applies_the_marker_of_an_earlier_repair() {
+    let fixture = &mut log_with_marker_in_second_segment(false);
+    let intact = &mut log_with_marker_in_second_segment(false);
+    let [repaired, lost] = import_with_gap(fixture);
+    fixture.close_clean();
+    remove_files(fixture, |name| name.ends_with(".snapshot"));
+    fixture.open();
+    assert!(!is_stable(fixture));
+    fill_gap(fixture, intact, repaired);
+    let markers = fixture.log().accept_imported_gap(lost, Some(&[]));
+    assert_eq!(markers.unwrap(), Some(0));
+    assert_eq!(producers(fixture), producers(intact));
 }

@@ -6,6 +6,7 @@ use std::slice;
 use std::sync::Arc;
 
 use environment::{Disk as _, OpenMode};
+use partition_log::PartitionLog;
 use records::Batch;
 use types::{Offset, TopicId};
 
@@ -36,6 +37,12 @@ fn import_with_gap() -> (Fixture, Range<Offset>) {
     (fixture, Offset(bases[1])..Offset(bases[2]))
 }
 
+fn accept(log: &mut PartitionLog, offsets: Range<Offset>) -> bool {
+    log.accept_imported_gap(offsets, Some(&[]))
+        .unwrap()
+        .is_some()
+}
+
 fn imported_gaps(fixture: &mut Fixture) -> Vec<Range<Offset>> {
     fixture.log().imported_gaps().map(|it| it.offsets).collect()
 }
@@ -49,8 +56,8 @@ fn gap_is_corrupt_until_it_is_accepted() {
         fixture.open();
         assert_eq!(fixture.log().corrupt_ranges(), slice::from_ref(open));
         assert_eq!(imported_gaps(fixture), slice::from_ref(open));
-        assert_eq!(fixture.log().skip_imported_gaps(open.start), gap.end);
-        assert!(fixture.log().accept_imported_gap(accepted).unwrap());
+        assert_eq!(fixture.log().end_of_imported_gap(open.start), Some(gap.end));
+        assert!(accept(fixture.log(), accepted));
     }
     fixture.restart_clean();
     assert_eq!(fixture.log().corrupt_ranges(), []);
@@ -69,10 +76,7 @@ fn accepted_rest_of_repaired_gap_is_not_lost_after_machine_crash() {
         let repair = log.repair(gap.start, &batches[..1]).unwrap();
         repair.file().sync_data().unwrap();
         assert!(log.finish_repair(&repair).unwrap());
-        assert!(
-            log.accept_imported_gap(repair.offsets().end..gap.end)
-                .unwrap()
-        );
+        assert!(accept(log, repair.offsets().end..gap.end));
         fixture.disk.sync_dir(&log_path()).unwrap();
         fixture.crash_machine(&mut Rng::new(seed));
         fixture.open();
@@ -87,7 +91,7 @@ fn accepted_rest_of_repaired_gap_is_not_lost_after_machine_crash() {
 #[test]
 fn accepted_gap_is_not_corrupt_after_a_return_to_kafka() {
     let (mut fixture, gap) = import_with_gap();
-    assert!(fixture.log().accept_imported_gap(gap).unwrap());
+    assert!(accept(fixture.log(), gap));
     fixture.close_clean();
     open_as_kafka(&fixture.disk);
     fixture.open();
@@ -110,7 +114,7 @@ fn gap_from_a_second_time_under_kafka_can_be_accepted() {
 fn repaired_gap_that_is_lost_again_cannot_be_accepted() {
     let ((fixture, gap), intact) = (&mut import_with_gap(), &mut flushed_log(40));
     repair_all(fixture, intact, 1);
-    assert!(!fixture.log().accept_imported_gap(gap.clone()).unwrap());
+    assert!(!accept(fixture.log(), gap.clone()));
     remove_files(fixture, &format!("{:020}.", gap.start.0));
     let now = fixture.now;
     let lost = fixture.log().isolate_missing_files(now).unwrap();
@@ -141,8 +145,12 @@ fn crashed_log_of_kafka() -> (Fixture, Vec<i64>) {
     let bases = segment_bases(&fixture);
     fixture.crash_process();
     leave_to_kafka(&fixture);
-    let running = Path::new(ROOT).join(".highwater-running");
-    fixture.disk.remove_file(&running).unwrap();
+    for name in fixture.disk.file_names(Path::new(ROOT)) {
+        if name.starts_with(".highwater") {
+            let path = Path::new(ROOT).join(name);
+            fixture.disk.remove_file(&path).unwrap();
+        }
+    }
     (fixture, bases)
 }
 
@@ -227,9 +235,6 @@ fn gap_can_be_accepted_without_a_recovery_point() {
     let (fixture, bases) = &mut crashed_log_of_kafka();
     let checkpoint = Path::new(ROOT).join("recovery-point-offset-checkpoint");
     let _ = fixture.disk.remove_file(&checkpoint);
-    let _ = fixture
-        .disk
-        .remove_file(&Path::new(ROOT).join(".highwater-canary"));
     remove_files(fixture, &format!("{:020}.", bases[1]));
     fixture.open();
     assert_eq!(imported_gaps(fixture), [Offset(bases[1])..Offset(bases[2])]);
@@ -298,7 +303,7 @@ fn gap_with_an_orphaned_index_cannot_be_accepted() {
     remove_files(fixture, &format!("{:020}.log", bases[1]));
     fixture.open();
     let gap = Offset(bases[1])..Offset(bases[2]);
-    assert!(!fixture.log().accept_imported_gap(gap.clone()).unwrap());
+    assert!(!accept(fixture.log(), gap.clone()));
     assert_eq!(fixture.log().corrupt_ranges(), [gap]);
 }
 

@@ -34,7 +34,7 @@ fn lost_middle_segments_are_reported_and_repaired() {
         }
         fixture.open();
         let lost = Offset(bases[1])..Offset(bases[count + 1]);
-        assert_eq!(fixture.recovery.corrupt_ranges, std::slice::from_ref(&lost));
+        assert_eq!(fixture.log().corrupt_ranges(), std::slice::from_ref(&lost));
         fixture.restart_clean();
         assert_eq!(read(&mut fixture, 0).unwrap(), lost.start);
         let error = read(&mut fixture, bases[1]).unwrap_err();
@@ -81,7 +81,7 @@ fn loss_of_second_segment_with_all_its_files_is_detected() {
     fixture.close_clean();
     remove_files(&fixture, &format!("{last:020}"));
     fixture.open();
-    assert_eq!(fixture.recovery.corrupt_ranges, [Offset(last)..Offset(40)]);
+    assert_eq!(fixture.log().corrupt_ranges(), [Offset(last)..Offset(40)]);
 }
 
 #[test]
@@ -353,7 +353,7 @@ fn lost_active_segment_is_noticed_without_segment_list() {
     }
     fixture.open();
     assert_eq!(
-        fixture.recovery.corrupt_ranges.first(),
+        fixture.log().corrupt_ranges().first(),
         Some(&(Offset(last)..Offset(80)))
     );
 }

@@ -211,7 +211,7 @@ impl ModelTest {
         self.fixture.crash_machine(&mut self.rng);
         self.fixture.open();
         assert!(
-            self.fixture.recovery.corrupt_ranges.is_empty(),
+            self.fixture.log().corrupt_ranges().is_empty(),
             "{:?}",
             self.fixture.recovery
         );
@@ -307,7 +307,7 @@ impl ModelTest {
             23 => {
                 self.fixture.close_in_bulk();
                 self.fixture.open();
-                assert!(self.fixture.recovery.corrupt_ranges.is_empty());
+                assert!(self.fixture.log().corrupt_ranges().is_empty());
                 assert_eq!(self.fixture.recovery.missing_offsets, None);
                 self.flushed_offset = self.model.end();
             }
@@ -315,7 +315,7 @@ impl ModelTest {
                 self.fixture.directory().write_checkpoints().unwrap();
                 self.fixture.crash_process();
                 self.fixture.open();
-                assert!(self.fixture.recovery.corrupt_ranges.is_empty());
+                assert!(self.fixture.log().corrupt_ranges().is_empty());
                 assert_eq!(
                     self.fixture.recovery.truncated_bytes, 0,
                     "only the process died"

@@ -164,11 +164,11 @@ fn legacy_messages_survive_crashes() {
         fixture.crash_process();
         fixture.open();
         assert!(fixture.recovery.scanned);
-        assert_eq!(fixture.recovery.corrupt_ranges, []);
+        assert_eq!(fixture.log().corrupt_ranges(), []);
         assert_eq!(read(&mut fixture, 0), expected_records(0, 22));
         fixture.crash_machine(&mut Rng::new(7));
         fixture.open();
-        assert_eq!(fixture.recovery.corrupt_ranges, []);
+        assert_eq!(fixture.log().corrupt_ranges(), []);
         assert_eq!(read(&mut fixture, 0), expected_records(0, 22));
     });
 }
@@ -212,7 +212,7 @@ fn corrupt_legacy_message_does_not_affect_other_messages() {
         content[first + 40] ^= 1;
         fixture.disk.set_content(&path, content);
         fixture.open();
-        let [corrupt] = &fixture.recovery.corrupt_ranges[..] else {
+        let [corrupt] = &fixture.log().corrupt_ranges()[..] else {
             panic!("{:?}", fixture.recovery);
         };
         let (start, end) = (corrupt.start, corrupt.end.0);

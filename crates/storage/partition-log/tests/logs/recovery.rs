@@ -82,7 +82,7 @@ fn corruption_below_recovery_point_is_reported_not_truncated() {
         flip_bit(&fixture, 0, 5 * size + position);
         fixture.open();
         assert_eq!(
-            fixture.recovery.corrupt_ranges,
+            fixture.log().corrupt_ranges(),
             [Offset(10)..Offset(12)],
             "{position}"
         );
@@ -113,7 +113,7 @@ fn corruption_below_recovery_point_is_reported_not_truncated() {
         fixture.append(1, &["after"]);
         fixture.restart_clean();
         assert_eq!(
-            fixture.recovery.corrupt_ranges,
+            fixture.log().corrupt_ranges(),
             [Offset(10)..Offset(12)],
             "after a clean restart"
         );
@@ -122,7 +122,7 @@ fn corruption_below_recovery_point_is_reported_not_truncated() {
         fixture.crash_process();
         fixture.open();
         assert_eq!(
-            fixture.recovery.corrupt_ranges,
+            fixture.log().corrupt_ranges(),
             [Offset(10)..Offset(12)],
             "after recovery"
         );
@@ -207,8 +207,8 @@ fn offsets_of_lost_flushed_records_are_not_reused() {
         let content = fixture.disk.content(&path);
         fixture.disk.set_content(&path, content[..keep].to_vec());
         fixture.open();
-        let start = fixture.recovery.corrupt_ranges[0].start.0;
-        assert_eq!(fixture.recovery.corrupt_ranges, [Offset(start)..Offset(20)]);
+        let start = fixture.log().corrupt_ranges()[0].start.0;
+        assert_eq!(fixture.log().corrupt_ranges(), [Offset(start)..Offset(20)]);
         assert_eq!(fixture.log().log_end_offset(), Offset(20));
         assert_eq!(fixture.values_in(0, start), intact[..start as usize]);
         assert_eq!(fixture.append(1, &["after"]).first_offset, Offset(20));
@@ -227,7 +227,7 @@ fn warm_restart_treats_invalid_bytes_mid_log_as_corruption() {
     fixture.crash_process();
     flip_bit(&fixture, 0, 350);
     fixture.open();
-    assert_eq!(fixture.recovery.corrupt_ranges, [Offset(4)..Offset(6)]);
+    assert_eq!(fixture.log().corrupt_ranges(), [Offset(4)..Offset(6)]);
     assert_eq!(fixture.values_in(6, 60), intact[6..]);
 
     let mut fixture = Fixture::new(small_config());
@@ -235,7 +235,7 @@ fn warm_restart_treats_invalid_bytes_mid_log_as_corruption() {
     fixture.crash_machine(&mut Rng::new(1));
     // Nothing was flushed before the machine crash, so the log ends at the first invalid byte.
     fixture.open();
-    assert!(fixture.recovery.corrupt_ranges.is_empty());
+    assert!(fixture.log().corrupt_ranges().is_empty());
 }
 
 #[test]
@@ -282,10 +282,7 @@ fn epoch_starting_in_corrupt_batch_keeps_its_start_offset() {
         let at = usize::try_from((start - segment) / 2 * 145).unwrap();
         flip_bit(&fixture, segment.0, at + 100);
         fixture.open();
-        assert_eq!(
-            fixture.recovery.corrupt_ranges,
-            [start..Offset(start.0 + 2)]
-        );
+        assert_eq!(fixture.log().corrupt_ranges(), [start..Offset(start.0 + 2)]);
         let epochs = fixture.log().epochs().unwrap();
         assert_eq!(epochs.epoch_for_offset(start), Some(LeaderEpoch(3)));
         assert_eq!(

@@ -33,7 +33,7 @@ fn log_restored_from_older_backup_accepts_writes() {
         }
         fixture.open();
         // The missing offsets are reported for repair, and are not assigned again.
-        assert_eq!(fixture.recovery.corrupt_ranges, [Offset(6)..end]);
+        assert_eq!(fixture.log().corrupt_ranges(), [Offset(6)..end]);
         assert_eq!(fixture.append(0, &["new"]).first_offset, end);
         fixture.restart_clean();
         assert_eq!(fixture.values_in(0, 6), old);
@@ -89,7 +89,7 @@ fn snapshot_that_overwrites_compacted_segment_leaves_no_silent_gap() {
             );
         }
         fixture.open();
-        assert_eq!(fixture.recovery.corrupt_ranges[0].start, Offset(28));
+        assert_eq!(fixture.log().corrupt_ranges()[0].start, Offset(28));
     }
 }
 
@@ -112,7 +112,7 @@ fn snapshot_that_overwrites_active_segment_is_noticed_at_startup() {
         fixture.disk.set_content(&path, snapshot.content(&path));
     }
     fixture.open();
-    assert_eq!(fixture.recovery.corrupt_ranges, [end..end + 2]);
+    assert_eq!(fixture.log().corrupt_ranges(), [end..end + 2]);
 }
 
 #[test]

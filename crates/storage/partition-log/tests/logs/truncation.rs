@@ -145,7 +145,7 @@ fn truncation_below_recovery_point_is_not_reported_as_corruption() {
     fixture.append(2, &["other"]);
     fixture.crash_process();
     fixture.open();
-    assert!(fixture.recovery.corrupt_ranges.is_empty());
+    assert!(fixture.log().corrupt_ranges().is_empty());
     assert_eq!(fixture.log().log_end_offset(), Offset(13));
 }
 

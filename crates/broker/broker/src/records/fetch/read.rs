@@ -164,6 +164,9 @@ impl FetchHandler {
                     let mut partition_read =
                         PartitionRead::failed(key, error_map::read_error(&failure));
                     partition_read.data.aborted_transactions = None;
+                    if let ReadFailure::ImportedGap { end } = failure {
+                        partition_read.data.gap_end = end.0;
+                    }
                     add_leader_hint(&self.shared, topic.id, partition_read)
                 }
             };

@@ -90,7 +90,6 @@ fn reader(fetch: &ParkedFetch, requested: &SessionPartition) -> Reader {
             isolation: fetch.isolation,
             from_follower: fetch.to.version >= 11,
             is_repair: fetch.is_repair,
-            compares_gap: fetch.is_repair && requested.log_start == requested.fetch_offset,
         }),
     }
 }

@@ -1,12 +1,7 @@
 //! Compares a gap in an imported log with the other copies of that log.
 //!
 //! Each attempt asks the other replicas, and then the object store, for their next record from the
-//! start of the gap. The first one that has a record right there supplies the repair. Otherwise the
-//! offsets up to the lowest answer are accepted, but only once every replica from the time of the
-//! import has shown that its log continues after them. An empty or shorter log shows nothing.
-//!
-//! A gap before compacted records is never filled. One replica that lacks its offsets too shows
-//! that they were compacted. If all others have them, the whole log is copied again.
+//! start of the gap. It then carries out the [decision](super::gap_decision).
 
 use std::ops::Range;
 use std::sync::Arc;
@@ -15,34 +10,30 @@ use codec::Text;
 use environment::CallError;
 use partition_log::ImportedGap;
 use protocol::ErrorCode;
-use protocol::messages::fetch::{FetchRequest, FetchResponse};
+use protocol::messages::fetch::{FetchResponse, PartitionData};
 use protocol::messages::list_offsets::{
     ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic,
 };
 use protocol::offset_timestamps::EARLIEST;
 use records::Batch;
-use types::{BrokerId, Offset, TopicPartition};
+use types::{BrokerId, Offset, ProducerId, TopicPartition};
 
+use super::gap_decision::{Acceptance, Answers, Decision, Missing, Source};
 use super::{ATTEMPTS_BEFORE_COPY, FETCH_BYTES_MAX, RepairFetch, decode_batches, repair_request};
 use crate::partitions::HostedPartition;
 use crate::runtime::context::Context;
 use crate::runtime::deadlines::{Task, TimerEvent};
 use crate::{PartitionKey, Replicas, locked};
 
+const READ_COMMITTED: i8 = 1;
+
 /// One attempt to compare a gap.
 struct GapCheck {
     hosted: Arc<HostedPartition>,
-    /// The first offsets of the gap, which none of the copies so far has.
-    offsets: Range<Offset>,
-    /// The end of the whole gap.
-    gap_end: Offset,
+    gap: ImportedGap,
     /// The replicas that have not been asked yet.
     remaining: std::vec::IntoIter<BrokerId>,
-    /// The replicas from the time of the import that may still have the first record.
-    awaited: Vec<BrokerId>,
-    is_compacted: bool,
-    /// The first replica that has the start of a compacted gap, and its batches.
-    supplier: Option<(BrokerId, Vec<Batch>)>,
+    answers: Answers,
     attempts: u32,
     accepts_loss: bool,
 }
@@ -52,13 +43,12 @@ impl GapCheck {
         (self.hosted.topic_id, self.hosted.name.partition)
     }
 
-    /// Records that `source` has no records from the start of the gap up to `next`.
-    fn note_next_offset(&mut self, source: BrokerId, next: Offset) {
-        if next > self.offsets.start {
-            self.offsets.end = self.offsets.end.min(next);
-            self.awaited
-                .retain(|id| *id != source && !self.is_compacted);
-        }
+    fn note_missing(&mut self, source: Source, next: Offset, aborted: Option<Vec<ProducerId>>) {
+        self.answers.missing.push(Missing {
+            source,
+            next,
+            aborted,
+        });
     }
 
     /// Returns whether `batch` has the first record of the gap, is intact, and has a consistent
@@ -66,9 +56,9 @@ impl GapCheck {
     fn is_filled_by(&self, batch: &Batch) -> bool {
         let (header, mut state) = (batch.header(), self.hosted.lock());
         let epochs = state.log.epochs().ok();
-        let [first, next] =
-            [self.offsets.start, self.gap_end].map(|it| epochs?.epoch_for_offset(it));
-        header.base_offset <= self.offsets.start
+        let Range { start, end } = self.gap.offsets;
+        let [first, next] = [start, end].map(|it| epochs?.epoch_for_offset(it));
+        header.base_offset <= start
             && batch.verify_crc().is_ok()
             && first.is_none_or(|it| it <= header.leader_epoch)
             && next.is_none_or(|it| header.leader_epoch <= it)
@@ -100,12 +90,9 @@ impl Replicas {
         let key = (hosted.topic_id, hosted.name.partition);
         let mut check = GapCheck {
             hosted: Arc::clone(hosted),
-            gap_end: gap.offsets.end,
-            offsets: gap.offsets,
+            gap,
             remaining: sources.into_iter(),
-            awaited: gap.replicas,
-            is_compacted: gap.is_compacted,
-            supplier: None,
+            answers: Answers::default(),
             attempts: 0,
             accepts_loss: false,
         };
@@ -117,16 +104,19 @@ impl Replicas {
     }
 
     fn ask_next_replica(&self, cx: &mut Context<'_>, mut check: GapCheck) {
+        if check.answers.are_sufficient(&check.gap) {
+            return self.end_check(cx, check);
+        }
         let Some(source) = check.remaining.next() else {
-            return match check.is_compacted {
-                true => self.end_check(cx, check, true),
+            return match check.gap.is_compacted {
+                true => self.end_check(cx, check),
                 false => self.ask_store(cx, check),
             };
         };
         let Some(to) = self.repair_target(source) else {
             return self.ask_next_replica(cx, check);
         };
-        let request = comparison_request(check.key(), check.offsets.start);
+        let request = repair_request(check.key(), check.gap.offsets.start, FETCH_BYTES_MAX);
         self.calls
             .send(cx, to, request, move |replicas, cx, response| {
                 replicas.on_gap_fetched(cx, check, source, response);
@@ -140,31 +130,29 @@ impl Replicas {
         source: BrokerId,
         response: Result<FetchResponse, CallError>,
     ) {
-        let topics = response.iter().flat_map(|it| &it.responses);
-        let (error_code, high_watermark) = (topics.flat_map(|it| &it.partitions).next())
-            .map_or((0, Offset::NONE), |it| {
-                (it.error_code, Offset(it.high_watermark))
-            });
-        if error_code == ErrorCode::OffsetOutOfRange.code() {
+        let Some(data) = partition_data(&response) else {
+            return self.ask_next_replica(cx, check);
+        };
+        if data.error_code == ErrorCode::OffsetOutOfRange.code() {
             return self.ask_for_log_start(cx, check, source);
         }
-        if let Ok(batches) = decode_batches(response) {
-            match batches.first() {
-                Some(first) if !check.is_filled_by(first) => {
-                    check.note_next_offset(source, first.header().base_offset);
-                }
-                Some(_) if check.is_compacted => {
-                    check.supplier.get_or_insert((source, batches));
-                }
-                Some(_) => return self.fill_gap(cx, check, source, batches),
-                None => check.note_next_offset(source, high_watermark),
+        let (gap_end, high_watermark) = (Offset(data.gap_end), Offset(data.high_watermark));
+        let batches = decode_batches(response);
+        let next = match batches.as_deref() {
+            Ok([first, ..]) if check.is_filled_by(first) => {
+                let records = (Source::Replica(source), batches.unwrap_or_default());
+                check.answers.records.get_or_insert(records);
+                return self.ask_next_replica(cx, check);
             }
-        }
-        self.ask_next_replica(cx, check);
+            Ok([first, ..]) => first.header().base_offset,
+            Ok([]) => high_watermark,
+            Err(_) => gap_end,
+        };
+        self.on_next_offset(cx, check, source, next);
     }
 
     /// Finds out whether the log of `source` starts after the gap's first offset, or ends before.
-    fn ask_for_log_start(&self, cx: &mut Context<'_>, mut check: GapCheck, source: BrokerId) {
+    fn ask_for_log_start(&self, cx: &mut Context<'_>, check: GapCheck, source: BrokerId) {
         let Some(to) = self.repair_target(source) else {
             return self.ask_next_replica(cx, check);
         };
@@ -172,39 +160,67 @@ impl Replicas {
         self.calls
             .send(cx, to, request, move |replicas, cx, response| {
                 let topics = response.iter().flat_map(|it| &it.topics);
-                if let Some(found) = topics.flat_map(|it| &it.partitions).next()
-                    && found.error_code == ErrorCode::None.code()
-                {
-                    check.note_next_offset(source, Offset(found.offset));
+                let found = (topics.flat_map(|it| &it.partitions).next())
+                    .filter(|it| it.error_code == ErrorCode::None.code());
+                let next = found.map_or(Offset::NONE, |it| Offset(it.offset));
+                replicas.on_next_offset(cx, check, source, next);
+            });
+    }
+
+    /// Handles the answer that `source` has no records from the start of the gap up to `next`. If
+    /// it has the rest of the gap, asks which transactions are aborted there.
+    fn on_next_offset(
+        &self,
+        cx: &mut Context<'_>,
+        mut check: GapCheck,
+        source: BrokerId,
+        next: Offset,
+    ) {
+        let Range { start, end } = check.gap.offsets;
+        if next >= end {
+            check.note_missing(Source::Replica(source), next, None);
+        }
+        let is_within_gap = start < next && next < end;
+        let Some(to) = self.repair_target(source).filter(|_| is_within_gap) else {
+            return self.ask_next_replica(cx, check);
+        };
+        let mut request = repair_request(check.key(), next, 1);
+        request.isolation_level = READ_COMMITTED;
+        self.calls
+            .send(cx, to, request, move |replicas, cx, response| {
+                let data = partition_data(&response);
+                if let Some(data) = data.filter(|it| it.error_code == ErrorCode::None.code()) {
+                    check.note_missing(Source::Replica(source), next, aborted_before(data, start));
                 }
                 replicas.ask_next_replica(cx, check);
             });
     }
 
     fn ask_store(&self, cx: &mut Context<'_>, mut check: GapCheck) {
-        let (hosted, local) = (Arc::clone(&check.hosted), self.shared.id);
-        let limits = (check.offsets.clone(), FETCH_BYTES_MAX as usize);
+        let (hosted, offsets) = (Arc::clone(&check.hosted), check.gap.offsets.clone());
+        let limits = (offsets.clone(), FETCH_BYTES_MAX as usize);
         self.read_copies_of_gap(cx, hosted, limits, move |replicas, cx, batches| {
-            match batches.as_deref() {
-                Ok([first, ..]) if first.header().base_offset <= check.offsets.start => {
-                    return replicas.fill_gap(cx, check, local, batches.unwrap_or_default());
-                }
-                Ok([first, ..]) => check.offsets.end = first.header().base_offset,
-                Ok([]) => {}
+            match batches {
+                Ok(batches) => match batches.first().map(|it| it.header().base_offset) {
+                    Some(next) if next <= offsets.start => {
+                        check.answers.records = Some((Source::Store, batches));
+                    }
+                    next => check.note_missing(Source::Store, next.unwrap_or(offsets.end), None),
+                },
                 Err(reason) => tracing::warn!(partition = %check.hosted.name,
                     "cannot compare a gap with the object store yet: {reason}"),
             }
-            replicas.end_check(cx, check, batches.is_ok());
+            replicas.end_check(cx, check);
         });
     }
 
-    fn end_check(&self, cx: &mut Context<'_>, mut check: GapCheck, has_store_answer: bool) {
-        if check.awaited.is_empty() && has_store_answer || check.accepts_loss {
-            return self.offload(cx, |replicas, cx| replicas.accept_gap(cx, check));
-        }
-        match check.supplier.take() {
-            Some((source, batches)) => self.fill_gap(cx, check, source, batches),
-            None => self.schedule_repair_retry(cx, check.key()),
+    fn end_check(&self, cx: &mut Context<'_>, mut check: GapCheck) {
+        match check.answers.decide(&check.gap, check.accepts_loss) {
+            Decision::Fill(source, batches) => self.fill_gap(cx, check, source, batches),
+            Decision::Accept(acceptance) => self.offload(cx, move |replicas, cx| {
+                replicas.accept_gap(cx, &check, acceptance);
+            }),
+            Decision::Wait => self.schedule_repair_retry(cx, check.key()),
         }
     }
 
@@ -213,9 +229,13 @@ impl Replicas {
         &self,
         cx: &mut Context<'_>,
         check: GapCheck,
-        source: BrokerId,
+        source: Source,
         mut batches: Vec<Batch>,
     ) {
+        let source = match source {
+            Source::Replica(id) => id,
+            Source::Store => self.shared.id,
+        };
         let (image, key) = (self.shared.image.load(), check.key());
         let registration = image.partition(key.0, key.1);
         // A third copy may have the records that this source lacks.
@@ -228,7 +248,7 @@ impl Replicas {
         let fetch = RepairFetch {
             key,
             serial: check.hosted.serial,
-            fetch_offset: check.offsets.start,
+            fetch_offset: check.gap.offsets.start,
             source,
             is_from_leader,
             allows_full_copy: is_from_leader && may_copy,
@@ -237,41 +257,57 @@ impl Replicas {
             return;
         }
         if check.accepts_loss {
-            self.offload(cx, |replicas, cx| replicas.accept_gap(cx, check));
+            let acceptance = check.answers.acceptance(&check.gap);
+            self.offload(cx, move |replicas, cx| {
+                replicas.accept_gap(cx, &check, acceptance);
+            });
         } else if let Some(registration) = registration.filter(|_| may_copy) {
             // Only a follower can copy the whole log.
             self.hand_over_leadership(&check.hosted, &image, registration);
         }
     }
 
-    fn accept_gap(&self, cx: &mut Context<'_>, check: GapCheck) {
+    fn accept_gap(&self, cx: &mut Context<'_>, check: &GapCheck, acceptance: Acceptance) {
         let key = check.key();
         let Some(hosted) = self.replica_to_repair(key, check.hosted.serial) else {
             return;
         };
-        let Range { start, end } = check.offsets;
-        let accepted = hosted.lock().log.accept_imported_gap(start..end);
+        let Acceptance { offsets, aborted } = acceptance;
+        let Range { start, end } = offsets;
+        let accepted = (hosted.lock().log).accept_imported_gap(offsets, aborted.as_deref());
         match accepted {
-            Ok(true) => {
+            Ok(Some(markers)) => {
+                if markers > 0 {
+                    tracing::warn!(partition = %hosted.name, at = %start, markers,
+                        "replaced the lost markers of transactions that ended in a gap: they count \
+                         as committed, as they did before the import");
+                }
                 tracing::warn!(partition = %hosted.name, from = %start, up_to = %end,
                     "no available copy of an imported log has these offsets, so reads skip them: \
                      they were compacted, or their segments were removed");
                 self.on_repair_progress(cx, &hosted);
                 return self.repair_now(cx);
             }
-            Ok(false) => {}
+            Ok(None) => {}
             Err(error) => _ = cx.effects.note_disk_failure(&hosted, &error),
         }
         self.schedule_repair_retry(cx, key);
     }
 }
 
-/// Builds a repair fetch that reads past the imported gaps of its receiver. The log start offset
-/// marks it, because that field is unused in any other fetch that is served like a consumer's.
-fn comparison_request(key: PartitionKey, offset: Offset) -> FetchRequest {
-    let mut request = repair_request(key, offset, FETCH_BYTES_MAX);
-    request.topics[0].partitions[0].log_start_offset = offset.0;
-    request
+fn partition_data(response: &Result<FetchResponse, CallError>) -> Option<&PartitionData> {
+    let topics = response.iter().flat_map(|it| &it.responses);
+    topics.flat_map(|it| &it.partitions).next()
+}
+
+/// Returns the producers of the aborted transactions that began before `offset`, or `None` if an
+/// open transaction has blocked the `read_committed` fetch.
+fn aborted_before(data: &PartitionData, offset: Offset) -> Option<Vec<ProducerId>> {
+    let has_records = data.records.as_ref().is_some_and(|it| !it.is_empty());
+    let aborted = data.aborted_transactions.iter().flatten();
+    let earlier = aborted.filter(|it| it.first_offset < offset.0);
+    (has_records || data.last_stable_offset == data.high_watermark)
+        .then(|| earlier.map(|it| ProducerId(it.producer_id)).collect())
 }
 
 /// Builds a request that a follower also answers.

@@ -353,7 +353,8 @@ fn emptied_files_are_not_taken_for_compaction() {
             .disk
             .set_content(&log_path().join(name), Vec::new());
     }
-    assert_eq!(fixture.open_corrupt().corrupt_ranges[0].start, Offset::ZERO);
+    fixture.open_corrupt();
+    assert_eq!(fixture.log().corrupt_ranges()[0].start, Offset::ZERO);
 }
 
 /// Returns a log, and the previous and current versions of its first segment.
