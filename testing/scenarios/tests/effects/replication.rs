@@ -7,6 +7,7 @@ use protocol::ErrorCode;
 use protocol::messages::fetch::FetchRequest;
 use scenarios::{
     BROKER_RESOURCE, ConfigSource, Fixture, Layout, START_TIME_MS, TOPIC, single_record_batch,
+    sized_fetch_request,
 };
 use types::BrokerId;
 
@@ -221,5 +222,22 @@ fn unclean_election_setting_applies_from_every_config_source() {
                 "{layout:?}, {source:?}"
             );
         }
+    }
+}
+
+/// A Kafka follower stops for good at a response that is larger than a segment.
+#[test]
+fn follower_gets_at_most_a_segment_of_records() {
+    let fixture = &mut Fixture::start_new(Layout::Combined(3), "");
+    fixture.create_assigned_topic(TOPIC, &[&[1, 2]], &[("internal.segment.bytes", "25000")]);
+    fixture.run_for_secs(1);
+    for _ in 0..5 {
+        assert!(fixture.write(0, 10_000));
+    }
+    let mut request = sized_fetch_request(TOPIC, 0, 0, 1 << 20);
+    for (replica_id, batches) in [(-1, 5), (2, 2)] {
+        request.replica_id = replica_id;
+        let records = fixture.fetch_from(0, &request).records.unwrap();
+        assert_eq!(records.len() / 10_000, batches);
     }
 }

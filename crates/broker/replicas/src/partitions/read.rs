@@ -284,10 +284,19 @@ impl PartitionState {
                 .verify_read(from, request.max_bytes as u64)
                 .map_err(ReadFailure::Log)?;
         }
+        let bytes_max = match request.reader {
+            // A Kafka follower stops for good at a response that is larger than a segment.
+            Reader::Follower(_) => self
+                .log
+                .config()
+                .segment_bytes
+                .min(request.max_bytes as u64),
+            Reader::Consumer(_) => request.max_bytes as u64,
+        };
         let read = self.log.read(&LogRead {
             from,
             up_to: end,
-            bytes_max: request.max_bytes as u64,
+            bytes_max,
             at_least_one: request.min_one_batch,
         });
         let read = read.map_err(ReadFailure::Log)?;
