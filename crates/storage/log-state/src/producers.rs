@@ -267,6 +267,27 @@ impl Producers {
         }
     }
 
+    /// Adopts the later epochs and sequences in a `snapshot` of the same offset, which may have
+    /// seen batches that the log no longer has. The open transactions do not change.
+    pub fn adopt_later_sequences(&mut self, snapshot: &Self) {
+        let progress = |it: &ProducerEntry| (it.epoch, it.batches.back().map(|it| it.last_offset));
+        for (id, stored) in &snapshot.entries {
+            let own = self.entries.get(id);
+            let transaction_first_offset = own.and_then(|it| it.transaction_first_offset);
+            let is_later = own.is_none_or(|own| {
+                progress(stored) > progress(own)
+                    && (transaction_first_offset.is_none() || stored.epoch == own.epoch)
+            });
+            if is_later {
+                let adopted = ProducerEntry {
+                    transaction_first_offset,
+                    ..stored.clone()
+                };
+                self.entries.insert(*id, adopted);
+            }
+        }
+    }
+
     /// Applies a new log start offset. An open transaction whose records are all below that offset
     /// is closed, because no consumer can read them and its marker may never arrive.
     pub fn on_log_start(&mut self, log_start_offset: Offset) {

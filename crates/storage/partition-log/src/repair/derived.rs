@@ -49,10 +49,13 @@ impl PartitionLog {
             if index + 1 == self.segments.len() {
                 break;
             }
-            if let Some(stored) = self.read_snapshot(end)?
-                && is_snapshot_current(&stored, &producers, &changed)
-            {
-                return self.replace_snapshots(repaired.start..end, &snapshots);
+            if let Some(stored) = self.read_snapshot(end)? {
+                if self.may_have_gaps() {
+                    producers.adopt_later_sequences(&stored);
+                }
+                if is_snapshot_current(&stored, &producers, &changed) {
+                    return self.replace_snapshots(repaired.start..end, &snapshots);
+                }
             }
             snapshots.push(Snapshot {
                 offset: end,

@@ -540,3 +540,29 @@ fn acceptance_applies_the_marker_of_an_earlier_repair() {
     assert_eq!(markers.unwrap(), Some(0));
     assert_eq!(producers(fixture), producers(intact));
 }
+
+#[test]
+fn acceptance_keeps_the_sequences_of_batches_in_the_gap() {
+    let fixture = &mut Fixture::new(small_config());
+    let write = |fixture: &mut Fixture, batches: &[(i64, i16, i32)], segments| {
+        for &(id, epoch, sequence) in batches {
+            let builder = BatchBuilder::new(Offset(0));
+            let mut builder = builder.producer(ProducerId(id), ProducerEpoch(epoch), sequence);
+            builder.append(Timestamp(1000), None, Some(b"x"), &[]);
+            append(fixture, &builder.build());
+        }
+        while fixture.log().segment_count() < segments {
+            fixture.append(0, &["filler"]);
+        }
+    };
+    write(fixture, &[(5, 0, 0), (6, 0, 0)], 2);
+    write(fixture, &[(5, 0, 1), (6, 1, 0), (7, 0, 0)], 5);
+    let expected = producers(fixture);
+    for offsets in import_with_gap(fixture) {
+        let markers = fixture.log().accept_imported_gap(offsets, Some(&[]));
+        assert_eq!(markers.unwrap(), Some(0));
+    }
+    assert_eq!(producers(fixture), expected);
+    fixture.restart_clean();
+    assert_eq!(producers(fixture), expected);
+}
