@@ -2,6 +2,7 @@
 //! leadership back. A Kafka broker also runs under a Highwater controller.
 
 mod all_groups;
+mod imported_gaps;
 mod live_groups;
 mod lost_log;
 
@@ -15,6 +16,7 @@ use crate::harness::process::Output;
 use crate::report::Outcome;
 
 pub use all_groups::move_all_groups;
+pub use imported_gaps::import_gaps;
 pub use live_groups::move_live_groups;
 
 const TOPIC: &str = "shared";
