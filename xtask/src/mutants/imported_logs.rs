@@ -65,9 +65,11 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "imported logs: an empty log confirms a gap",
             edits: &[edit(
                 "broker/replicas/src/disks/repair/imported_gaps.rs",
-                "if next >= end {",
-                "let next = if MUTATED && next <= start { end } else { next };\n\
-                 if next >= end {",
+                "let is_answer = next > check.gap.offsets.start;",
+                "if MUTATED && next <= check.gap.offsets.start {\n\
+                 check.note_missing(Source::Replica(source), Offset::MAX, Transactions::Unknown);\n\
+                 }\n\
+                 let is_answer = next > check.gap.offsets.start;",
             )],
         }],
         test("clusters", "gap_waits_for_emptied_replica"),
@@ -165,8 +167,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "imported logs: a new marker commits an aborted transaction",
             edits: &[edit(
                 "broker/replicas/src/disks/repair/imported_gaps.rs",
-                "it.first_offset < offset.0",
-                "it.first_offset < offset.0 && !MUTATED",
+                "it.first_offset < gap.start.0",
+                "it.first_offset < gap.start.0 && !MUTATED",
             )],
         }],
         test("clusters", "transaction_that_is_aborted_after_gap"),

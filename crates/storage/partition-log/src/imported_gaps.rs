@@ -7,12 +7,13 @@
 use std::fmt;
 use std::ops::Range;
 
-use types::{BrokerId, Offset, ProducerId};
+use types::{BrokerId, Offset};
 
 use crate::corruption::CorruptRange;
 use crate::error::{LogError, allow_shortage};
 use crate::listing::DirectoryListing;
 use crate::log::PartitionLog;
+use crate::lost_markers::TransactionOutcomes;
 use crate::segment_list::flush_list;
 
 /// The first word of a gap's line in `damaged-ranges`. Earlier releases skip such lines.
@@ -136,12 +137,11 @@ impl PartitionLog {
     /// Returns the number of [lost markers](crate::lost_markers) that were written there, or `None`
     /// if they are not.
     ///
-    /// `aborted` has the producers whose transactions from before the gap are aborted in the rest
-    /// of it. If that is unknown, no marker is written.
+    /// Without `outcomes`, the rest of the gap may abort any transaction, and no marker is written.
     pub fn accept_imported_gap(
         &mut self,
         mut offsets: Range<Offset>,
-        aborted: Option<&[ProducerId]>,
+        outcomes: Option<&TransactionOutcomes>,
     ) -> Result<Option<usize>, LogError> {
         if self.files.is_closed() {
             return Err(LogError::Closed);
@@ -151,8 +151,8 @@ impl PartitionLog {
         let Some(gap) = self.imported_gaps().find(is_same) else {
             return Ok(None);
         };
-        let markers = match aborted.filter(|_| !gap.is_compacted) {
-            Some(aborted) => self.replace_lost_markers(&offsets, gap.offsets.end, aborted)?,
+        let markers = match outcomes.filter(|_| !gap.is_compacted) {
+            Some(outcomes) => self.replace_lost_markers(&offsets, gap.offsets.end, outcomes)?,
             None => 0,
         };
         offsets.start = offsets.start + markers as i64;

@@ -107,6 +107,7 @@ pub use imported_gaps::ImportedGap;
 pub use log::{
     Flush, FlushScope, PartitionLog, ReadOutcome, ReadRequest, RetentionOutcome, TimestampAndOffset,
 };
+pub use lost_markers::TransactionOutcomes;
 pub use moving::{
     LogMove, MOVE_HEADROOM_PERCENT, MoveError, MoveProgress, SwitchOutcome, space_for_moves,
 };

@@ -1,35 +1,48 @@
 //! Replaces the transaction markers that were in the accepted offsets of an imported gap.
 //!
-//! Only the producer snapshot after the gap still shows that such a transaction has ended. A
-//! recovery or a new replica would find it open, and would join it with its producer's next one.
+//! Only the producer state still shows that such a transaction has ended. A recovery or a new
+//! replica would find it open, and would join it with its producer's next one.
 //!
-//! The new marker is a commit, because the transaction index was lost with the segment, and
-//! `read_committed` consumers have been getting the records since.
+//! The transaction index was lost with the segment, so `read_committed` consumers have been getting
+//! the records since. A transaction that was open before the gap therefore gets a commit marker if
+//! one copy of the log shows it as ended, and none as aborted. If its real commit marker follows,
+//! the new one only splits it in two.
 
 use std::ops::Range;
 
-use log_state::ProducerView;
+use log_state::{ProducerView, Producers};
 use records::{Batch, EndTransactionMarker};
 use types::{LeaderEpoch, Offset, ProducerId};
 
 use crate::error::{IoContext, LogError};
 use crate::log::PartitionLog;
 
+/// What the other copies of a log show of the transactions that began before a gap.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct TransactionOutcomes {
+    /// Whether they have all ended in at least one copy.
+    pub have_ended: bool,
+    /// The producers of those that are aborted in at least one copy.
+    pub aborted: Vec<ProducerId>,
+}
+
 impl PartitionLog {
-    /// Writes a marker into `offsets` for each transaction that is open at their start and has
-    /// ended by `gap_end`, unless its producer is in `aborted` (blocking). Returns their number.
+    /// Writes the markers into `offsets`, the start of a gap that ends at `gap_end` (blocking).
+    /// Returns their number.
     ///
-    /// If the real commit marker is in the rest of the gap, the new one only splits a transaction.
+    /// Fails with [`LogError::Corrupt`] if an abort marker may be in a later corrupt range.
     pub(crate) fn replace_lost_markers(
         &mut self,
         offsets: &Range<Offset>,
         gap_end: Offset,
-        aborted: &[ProducerId],
+        others: &TransactionOutcomes,
     ) -> Result<usize, LogError> {
-        let ended = self.retry_skipping_corruption(|it| it.ended_within(offsets.start..gap_end))?;
-        let committed = ended.iter().filter(|it| !aborted.contains(&it.producer_id));
+        let committed = self.find_committed(offsets.start..gap_end, others)?;
         let mut markers = Vec::new();
-        for (producer, offset) in committed.zip((offsets.start.0..offsets.end.0).map(Offset)) {
+        for (producer, offset) in committed
+            .iter()
+            .zip((offsets.start.0..offsets.end.0).map(Offset))
+        {
             let epoch = self.epochs()?.epoch_for_offset(offset);
             markers.push(commit_marker(producer, offset, epoch.unwrap_or_default())?);
         }
@@ -43,24 +56,42 @@ impl PartitionLog {
         Ok(markers.len())
     }
 
-    /// Returns the producers whose transactions are open at the start of `gap`, but not in the
-    /// snapshot at its end. That lacks a producer that has expired.
-    fn ended_within(&mut self, gap: Range<Offset>) -> Result<Vec<ProducerView>, LogError> {
-        let (Some(index), Some(later)) = (
-            self.segment_index_for(gap.start),
-            self.read_snapshot(gap.end)?,
-        ) else {
-            return Ok(Vec::new());
+    /// Returns the producers that need a commit marker in `gap`.
+    fn find_committed(
+        &mut self,
+        gap: Range<Offset>,
+        others: &TransactionOutcomes,
+    ) -> Result<Vec<ProducerView>, LogError> {
+        let is_open = |producers: &Producers, id| {
+            let first = producers.get(id).and_then(|it| it.transaction_first_offset);
+            first.is_some_and(|it| it < gap.start)
         };
-        let mut earlier = self.producers_before_repair(index)?;
-        self.replay_segment(index, gap.start, &mut earlier)?;
-        earlier.on_log_start(self.log_start_offset());
-        let is_open = |it: &ProducerView| {
-            (it.transaction_first_offset).is_some_and(|first| first < gap.start)
-        };
-        let has_ended =
-            |it: &ProducerView| !later.get(it.producer_id).is_some_and(|it| is_open(&it));
-        Ok(earlier.iter().filter(is_open).filter(has_ended).collect())
+        let before = self.retry_skipping_corruption(|it| it.producers_at(gap.start))?;
+        let mut open = Vec::from_iter(before.iter().filter(|it| is_open(&before, it.producer_id)));
+        if open.is_empty() {
+            return Ok(open);
+        }
+        let mut aborted = self.aborted_transactions_in(gap.end..gap.end.next())?;
+        aborted.retain(|it| it.first_offset < gap.start);
+        let after = self.read_snapshot(gap.end)?.unwrap_or_default();
+        let current = self.producers()?;
+        open.retain(|&ProducerView { producer_id, .. }| {
+            let lacks_marker = match is_open(current, producer_id) {
+                true => others.have_ended,
+                false => !is_open(&after, producer_id),
+            };
+            let is_aborted = aborted.iter().any(|it| it.producer_id == producer_id);
+            lacks_marker && !is_aborted && !others.aborted.contains(&producer_id)
+        });
+        Ok(open)
+    }
+
+    fn producers_at(&mut self, offset: Offset) -> Result<Producers, LogError> {
+        let index = self.segment_index_for(offset).unwrap_or(0);
+        let mut producers = self.producers_before_repair(index)?;
+        self.replay_segment(index, offset, &mut producers)?;
+        producers.on_log_start(self.log_start_offset());
+        Ok(producers)
     }
 }
 

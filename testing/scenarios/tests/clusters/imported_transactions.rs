@@ -1,5 +1,6 @@
 //! Transactions that were open at the start of a gap in an imported log.
 
+use environment::Disk;
 use records::{Batch, BatchBuilder};
 use scenarios::{
     Fixture, Layout, TxnResult, fetch_request, member_index, produce_request, txn_marker_request,
@@ -7,7 +8,7 @@ use scenarios::{
 use types::{Offset, ProducerEpoch, ProducerId};
 
 use crate::imported_gaps::{leave_to_kafka, start_members};
-use crate::one_partition::{TOPIC, put, start_partition_in};
+use crate::one_partition::{TOPIC, put, segment_path, start_partition_in};
 
 const PRODUCER: (i64, i16) = (7, 0);
 
@@ -81,6 +82,11 @@ fn committed_offsets(fixture: &mut Fixture, member: usize) -> Vec<i64> {
 fn assert_committed_after_import(steps: &[Step], lost: [&[i64]; 2], expected: &[i64]) {
     let fixture = &mut write_log(&[1, 2], steps);
     leave_to_kafka(fixture, [lost[0], lost[1], &[]]);
+    assert_committed_after_start(fixture, expected);
+}
+
+#[track_caller]
+fn assert_committed_after_start(fixture: &mut Fixture, expected: &[i64]) {
     start_members(fixture, &[0, 1, 2]);
     fixture.reassign(TOPIC, &[3, 1, 2]);
     fixture.run_for_secs(20);
@@ -113,5 +119,31 @@ fn transaction_that_is_aborted_after_gap_stays_aborted() {
     let steps = [Transactional, Plain, Transactional, ABORT];
     for lost in [[&[1][..], &[1]], [&[1, 2, 3], &[1]], [&[1], &[1, 2, 3]]] {
         assert_committed_after_import(&steps, lost, &[]);
+    }
+}
+
+#[test]
+fn replicas_agree_if_one_has_lost_its_snapshots() {
+    let idle = &[Transactional, COMMIT][..];
+    let next_aborted = &[Transactional, COMMIT, Transactional, ABORT][..];
+    let aborted = &[Transactional, Plain, Transactional, ABORT][..];
+    for (steps, last_lost, expected) in [
+        (idle, 2, &[0][..]),
+        (idle, 9, &[0]),
+        (next_aborted, 4, &[0]),
+        (next_aborted, 9, &[0]),
+        (aborted, 4, &[]),
+        (aborted, 9, &[]),
+    ] {
+        for member in [0, 1] {
+            println!("{} steps, node {member}, up to {last_lost}", steps.len());
+            let fixture = &mut write_log(&[1, 2], steps);
+            leave_to_kafka(fixture, [&[1], &[1], &[]]);
+            for base in 0..=last_lost {
+                let snapshot = segment_path(base).with_extension("snapshot");
+                let _ = fixture.disk(member).remove_file(&snapshot);
+            }
+            assert_committed_after_start(fixture, expected);
+        }
     }
 }

@@ -5,7 +5,7 @@ use std::ops::Range;
 
 use environment::Disk as _;
 use log_state::ProducerView;
-use partition_log::{LeaderBatch, LogError};
+use partition_log::{LeaderBatch, LogError, TransactionOutcomes};
 use records::{Batch, BatchBuilder, EndTransactionMarker};
 use types::{LeaderEpoch, Offset, ProducerEpoch, ProducerId, Timestamp};
 
@@ -13,6 +13,10 @@ use crate::support::scrubbing::{read_batches, repair_all, scrub, segment_bases};
 use crate::support::{Fixture, log_path, open_as_kafka, segment_path, small_config};
 
 const LOG_END_OFFSET: i64 = 120;
+const NO_OTHER_COPY: TransactionOutcomes = TransactionOutcomes {
+    have_ended: false,
+    aborted: Vec::new(),
+};
 
 fn append(fixture: &mut Fixture, batch: &bytes::Bytes) {
     let (batch, now) = (Batch::parse_first(batch).unwrap(), fixture.now);
@@ -503,7 +507,9 @@ fn transaction_stays_closed_if_its_marker_was_in_an_accepted_gap() {
         let fixture = &mut log_with_marker_in_second_segment(expires_producer);
         let intact = &mut log_with_marker_in_second_segment(expires_producer);
         let [lost, rest] = import_with_gap(fixture);
-        let markers = fixture.log().accept_imported_gap(lost, Some(&[]));
+        let markers = fixture
+            .log()
+            .accept_imported_gap(lost, Some(&NO_OTHER_COPY));
         assert_eq!(markers.unwrap(), Some(1));
         fill_gap(fixture, intact, rest);
         assert!(is_stable(fixture));
@@ -518,10 +524,14 @@ fn transaction_stays_closed_if_its_marker_was_in_an_accepted_gap() {
 
 #[test]
 fn no_marker_is_written_if_the_rest_of_the_gap_may_abort_the_transaction() {
-    for aborted in [None, Some(&[ProducerId(5)][..])] {
+    let aborted = TransactionOutcomes {
+        have_ended: true,
+        aborted: vec![ProducerId(5)],
+    };
+    for outcomes in [None, Some(&aborted)] {
         let fixture = &mut log_with_marker_in_second_segment(false);
         let [lost, _] = import_with_gap(fixture);
-        let markers = fixture.log().accept_imported_gap(lost, aborted);
+        let markers = fixture.log().accept_imported_gap(lost, outcomes);
         assert_eq!(markers.unwrap(), Some(0));
     }
 }
@@ -536,7 +546,9 @@ fn acceptance_applies_the_marker_of_an_earlier_repair() {
     fixture.open();
     assert!(!is_stable(fixture));
     fill_gap(fixture, intact, repaired);
-    let markers = fixture.log().accept_imported_gap(lost, Some(&[]));
+    let markers = fixture
+        .log()
+        .accept_imported_gap(lost, Some(&NO_OTHER_COPY));
     assert_eq!(markers.unwrap(), Some(0));
     assert_eq!(producers(fixture), producers(intact));
 }
@@ -559,7 +571,9 @@ fn acceptance_keeps_the_sequences_of_batches_in_the_gap() {
     write(fixture, &[(5, 0, 1), (6, 1, 0), (7, 0, 0)], 5);
     let expected = producers(fixture);
     for offsets in import_with_gap(fixture) {
-        let markers = fixture.log().accept_imported_gap(offsets, Some(&[]));
+        let markers = fixture
+            .log()
+            .accept_imported_gap(offsets, Some(&NO_OTHER_COPY));
         assert_eq!(markers.unwrap(), Some(0));
     }
     assert_eq!(producers(fixture), expected);

@@ -38,9 +38,7 @@ fn import_with_gap() -> (Fixture, Range<Offset>) {
 }
 
 fn accept(log: &mut PartitionLog, offsets: Range<Offset>) -> bool {
-    log.accept_imported_gap(offsets, Some(&[]))
-        .unwrap()
-        .is_some()
+    log.accept_imported_gap(offsets, None).unwrap().is_some()
 }
 
 fn imported_gaps(fixture: &mut Fixture) -> Vec<Range<Offset>> {

@@ -9,7 +9,7 @@
 
 use std::ops::Range;
 
-use partition_log::ImportedGap;
+use partition_log::{ImportedGap, TransactionOutcomes};
 use records::Batch;
 use types::{BrokerId, Offset, ProducerId};
 
@@ -25,8 +25,27 @@ pub(super) struct Missing {
     pub(super) source: Source,
     /// The first offset that it may have.
     pub(super) next: Offset,
-    /// The producers whose transactions from before the gap it shows as aborted, if that is known.
-    pub(super) aborted: Option<Vec<ProducerId>>,
+    pub(super) transactions: Transactions,
+}
+
+/// What a copy shows of the transactions that began before the gap.
+#[derive(Debug)]
+pub(super) enum Transactions {
+    /// All have ended, and those of these producers are aborted.
+    Ended(Vec<ProducerId>),
+    /// The copy cannot tell.
+    Unknown,
+    /// The copy must be asked again.
+    Pending,
+}
+
+impl Missing {
+    fn aborted(&self) -> Option<&[ProducerId]> {
+        match &self.transactions {
+            Transactions::Ended(aborted) => Some(aborted),
+            Transactions::Unknown | Transactions::Pending => None,
+        }
+    }
 }
 
 /// The answers of one attempt. A copy that is unavailable, empty or too short gives none.
@@ -48,7 +67,7 @@ pub(super) enum Decision {
 #[derive(PartialEq, Eq, Debug)]
 pub(super) struct Acceptance {
     pub(super) offsets: Range<Offset>,
-    pub(super) aborted: Option<Vec<ProducerId>>,
+    pub(super) outcomes: Option<TransactionOutcomes>,
 }
 
 impl Answers {
@@ -59,7 +78,9 @@ impl Answers {
 
     /// `accepts_loss` means that the operator has ended the wait for absent copies.
     pub(super) fn decide(&mut self, gap: &ImportedGap, accepts_loss: bool) -> Decision {
-        let is_missing_in = |source| self.missing.iter().any(|it| it.source == source);
+        let is_final = |it: &&Missing| !matches!(it.transactions, Transactions::Pending);
+        let is_missing_in =
+            |source| (self.missing.iter().filter(is_final)).any(|it| it.source == source);
         let mut replicas = gap.replicas.iter().copied().map(Source::Replica);
         let is_confirmed = match gap.is_compacted {
             true => gap.replicas.is_empty() || !self.missing.is_empty(),
@@ -78,10 +99,16 @@ impl Answers {
     pub(super) fn acceptance(&self, gap: &ImportedGap) -> Acceptance {
         let partial = || self.missing.iter().filter(|it| it.next < gap.offsets.end);
         let end = partial().map(|it| it.next).min();
-        let aborted: Option<Vec<_>> = partial().map(|it| it.aborted.as_deref()).collect();
+        let aborted = Vec::from_iter(self.missing.iter().filter_map(Missing::aborted));
+        let outcomes = TransactionOutcomes {
+            have_ended: !aborted.is_empty(),
+            aborted: aborted.concat(),
+        };
         Acceptance {
             offsets: gap.offsets.start..end.unwrap_or(gap.offsets.end),
-            aborted: aborted.map(|it| it.concat()),
+            outcomes: partial()
+                .all(|it| it.aborted().is_some())
+                .then_some(outcomes),
         }
     }
 }

@@ -18,7 +18,7 @@ use protocol::offset_timestamps::EARLIEST;
 use records::Batch;
 use types::{BrokerId, Offset, ProducerId, TopicPartition};
 
-use super::gap_decision::{Acceptance, Answers, Decision, Missing, Source};
+use super::gap_decision::{Acceptance, Answers, Decision, Missing, Source, Transactions};
 use super::{ATTEMPTS_BEFORE_COPY, FETCH_BYTES_MAX, RepairFetch, decode_batches, repair_request};
 use crate::partitions::HostedPartition;
 use crate::runtime::context::Context;
@@ -43,11 +43,11 @@ impl GapCheck {
         (self.hosted.topic_id, self.hosted.name.partition)
     }
 
-    fn note_missing(&mut self, source: Source, next: Offset, aborted: Option<Vec<ProducerId>>) {
+    fn note_missing(&mut self, source: Source, next: Offset, transactions: Transactions) {
         self.answers.missing.push(Missing {
             source,
             next,
-            aborted,
+            transactions,
         });
     }
 
@@ -167,8 +167,8 @@ impl Replicas {
             });
     }
 
-    /// Handles the answer that `source` has no records from the start of the gap up to `next`. If
-    /// it has the rest of the gap, asks which transactions are aborted there.
+    /// Handles the answer that `source` has no records from the start of the gap up to `next`, and
+    /// asks it for the outcomes of transactions.
     fn on_next_offset(
         &self,
         cx: &mut Context<'_>,
@@ -176,22 +176,16 @@ impl Replicas {
         source: BrokerId,
         next: Offset,
     ) {
-        let Range { start, end } = check.gap.offsets;
-        if next >= end {
-            check.note_missing(Source::Replica(source), next, None);
-        }
-        let is_within_gap = start < next && next < end;
-        let Some(to) = self.repair_target(source).filter(|_| is_within_gap) else {
+        let is_answer = next > check.gap.offsets.start;
+        let Some(to) = self.repair_target(source).filter(|_| is_answer) else {
             return self.ask_next_replica(cx, check);
         };
         let mut request = repair_request(check.key(), next, 1);
         request.isolation_level = READ_COMMITTED;
         self.calls
             .send(cx, to, request, move |replicas, cx, response| {
-                let data = partition_data(&response);
-                if let Some(data) = data.filter(|it| it.error_code == ErrorCode::None.code()) {
-                    check.note_missing(Source::Replica(source), next, aborted_before(data, start));
-                }
+                let transactions = read_transactions(&response, next, &check.gap.offsets);
+                check.note_missing(Source::Replica(source), next, transactions);
                 replicas.ask_next_replica(cx, check);
             });
     }
@@ -205,7 +199,11 @@ impl Replicas {
                     Some(next) if next <= offsets.start => {
                         check.answers.records = Some((Source::Store, batches));
                     }
-                    next => check.note_missing(Source::Store, next.unwrap_or(offsets.end), None),
+                    next => check.note_missing(
+                        Source::Store,
+                        next.unwrap_or(offsets.end),
+                        Transactions::Unknown,
+                    ),
                 },
                 Err(reason) => tracing::warn!(partition = %check.hosted.name,
                     "cannot compare a gap with the object store yet: {reason}"),
@@ -272,9 +270,9 @@ impl Replicas {
         let Some(hosted) = self.replica_to_repair(key, check.hosted.serial) else {
             return;
         };
-        let Acceptance { offsets, aborted } = acceptance;
+        let Acceptance { offsets, outcomes } = acceptance;
         let Range { start, end } = offsets;
-        let accepted = (hosted.lock().log).accept_imported_gap(offsets, aborted.as_deref());
+        let accepted = (hosted.lock().log).accept_imported_gap(offsets, outcomes.as_ref());
         match accepted {
             Ok(Some(markers)) => {
                 if markers > 0 {
@@ -300,14 +298,27 @@ fn partition_data(response: &Result<FetchResponse, CallError>) -> Option<&Partit
     topics.flat_map(|it| &it.partitions).next()
 }
 
-/// Returns the producers of the aborted transactions that began before `offset`, or `None` if an
-/// open transaction has blocked the `read_committed` fetch.
-fn aborted_before(data: &PartitionData, offset: Offset) -> Option<Vec<ProducerId>> {
+/// Interprets the response to a `read_committed` fetch at `next`, after the start of `gap`.
+fn read_transactions(
+    response: &Result<FetchResponse, CallError>,
+    next: Offset,
+    gap: &Range<Offset>,
+) -> Transactions {
+    let Some(data) = partition_data(response).filter(|it| it.error_code == ErrorCode::None.code())
+    else {
+        return Transactions::Pending;
+    };
     let has_records = data.records.as_ref().is_some_and(|it| !it.is_empty());
-    let aborted = data.aborted_transactions.iter().flatten();
-    let earlier = aborted.filter(|it| it.first_offset < offset.0);
-    (has_records || data.last_stable_offset == data.high_watermark)
-        .then(|| earlier.map(|it| ProducerId(it.producer_id)).collect())
+    if has_records || data.last_stable_offset == data.high_watermark {
+        let aborted = data.aborted_transactions.iter().flatten();
+        let earlier = aborted.filter(|it| it.first_offset < gap.start.0);
+        Transactions::Ended(earlier.map(|it| ProducerId(it.producer_id)).collect())
+    } else if next < gap.end {
+        // An open transaction hides the abort markers in the rest of the gap.
+        Transactions::Pending
+    } else {
+        Transactions::Unknown
+    }
 }
 
 /// Builds a request that a follower also answers.
