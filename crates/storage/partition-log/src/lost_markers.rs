@@ -7,8 +7,11 @@
 //! the records since. A transaction that was open before the gap therefore gets a commit marker if
 //! one copy of the log shows it as ended, and none as aborted. If its real commit marker follows,
 //! the new one only splits it in two.
+//!
+//! The new markers extend the segment before the gap, and are removed if the lost segment returns.
 
 use std::ops::Range;
+use std::sync::Arc;
 
 use log_state::{ProducerView, Producers};
 use records::{Batch, EndTransactionMarker};
@@ -16,6 +19,16 @@ use types::{LeaderEpoch, Offset, ProducerId};
 
 use crate::error::{IoContext, LogError};
 use crate::log::PartitionLog;
+use crate::names::{FileKind, file_name};
+use crate::scan::BatchScan;
+use crate::segment_list::SegmentList;
+use crate::state::parse_marker;
+
+/// No coordinator writes this marker, because its epoch is never negative.
+const REPLACEMENT: EndTransactionMarker = EndTransactionMarker {
+    committed: true,
+    coordinator_epoch: -1,
+};
 
 /// What the other copies of a log show of the transactions that began before a gap.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -86,6 +99,40 @@ impl PartitionLog {
         Ok(open)
     }
 
+    /// Removes the new markers whose offsets a segment has that `list` lacks (blocking). The
+    /// shortened segment then differs from the list, so recovery reads both.
+    pub(crate) fn remove_superseded_markers(&mut self, list: &SegmentList) -> Result<(), LogError> {
+        for index in 1..self.segments.len() {
+            let (previous, returned) = (&self.segments[index - 1], &self.segments[index]);
+            let (base, size) = (previous.base, previous.size);
+            if returned.size == 0
+                || !list.lacks_sealed_segment(returned.base)
+                || list.size_of(base) != Some(size)
+            {
+                continue;
+            }
+            let kept = self.readable_batches_within(base, size, returned.base)?;
+            let file = self.files.open(base, FileKind::Log)?;
+            let mut scan = BatchScan::new(Arc::clone(&file), kept.bytes, size);
+            let mut end = kept.bytes;
+            while let Some(Ok(batch)) = scan.next(base, kept.end)?
+                && is_replacement(&batch)
+            {
+                end += batch.bytes().len() as u64;
+            }
+            if kept.bytes < end && end == size {
+                for kind in [FileKind::OffsetIndex, FileKind::TimeIndex] {
+                    self.files.remove(&file_name(base, kind))?;
+                }
+                let truncated = file.set_len(kept.bytes).and_then(|()| file.sync_data());
+                truncated.context(|| format!("truncating {}", self.segment_name(index - 1)))?;
+                let previous = &mut self.segments[index - 1];
+                (previous.size, previous.needs_index_rebuild) = (kept.bytes, true);
+            }
+        }
+        Ok(())
+    }
+
     fn producers_at(&mut self, offset: Offset) -> Result<Producers, LogError> {
         let index = self.segment_index_for(offset).unwrap_or(0);
         let mut producers = self.producers_before_repair(index)?;
@@ -95,17 +142,18 @@ impl PartitionLog {
     }
 }
 
+pub(crate) fn is_replacement(batch: &Batch) -> bool {
+    batch.header().is_control() && parse_marker(batch) == Some(REPLACEMENT)
+}
+
 fn commit_marker(
     producer: &ProducerView,
     offset: Offset,
     leader_epoch: LeaderEpoch,
 ) -> Result<Batch, LogError> {
-    let marker = EndTransactionMarker {
-        committed: true,
-        coordinator_epoch: producer.coordinator_epoch.max(0),
-    };
     let (id, epoch) = (producer.producer_id, producer.producer_epoch);
-    let batch = Batch::parse_first(&marker.to_batch(offset, producer.last_timestamp, id, epoch))
-        .map_err(|error| LogError::InvalidBatch(error.to_string()))?;
+    let batch =
+        Batch::parse_first(&REPLACEMENT.to_batch(offset, producer.last_timestamp, id, epoch))
+            .map_err(|error| LogError::InvalidBatch(error.to_string()))?;
     Ok(batch.with_header(batch.header_for_append(offset, leader_epoch)))
 }

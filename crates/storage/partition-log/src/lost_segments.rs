@@ -12,12 +12,14 @@ use std::collections::BTreeSet;
 use std::ops::Range;
 
 use environment::Entry;
+use records::Batch;
 use types::{Now, Offset};
 
 use crate::corruption::CorruptRange;
 use crate::error::LogError;
 use crate::listing::DirectoryListing;
 use crate::log::PartitionLog;
+use crate::lost_markers::is_replacement;
 use crate::names::{
     DELETED_SUFFIX, FileKind, SEGMENT_LIST_FILE, parse_file_name, parse_metadata_snapshot_end,
 };
@@ -205,19 +207,22 @@ impl PartitionLog {
         self.position_cache.clear();
     }
 
-    /// Prepares to repair the range of a lost segment. If `len` more bytes do not fit into the
-    /// preceding segment, moves the range into a new, empty segment.
+    /// Prepares to repair the range of a lost segment. If `batches` do not fit into the preceding
+    /// segment, moves the range into a new, empty segment.
     pub(crate) fn make_room_for_repair(
         &mut self,
         range: CorruptRange,
-        len: u64,
+        batches: &[&Batch],
     ) -> Result<CorruptRange, LogError> {
         let Some((index, previous)) = self.segment_at(range.segment) else {
             return Ok(range);
         };
         let base = range.offsets.start;
         let is_lost = range.bytes == (previous.size..previous.size) && base > previous.base;
-        let fits = previous.size + len <= self.config.segment_bytes;
+        let len: u64 = batches.iter().map(|it| it.bytes().len() as u64).sum();
+        // A new segment would take the name of the lost one, which may still be put back.
+        let fits = previous.size + len <= self.config.segment_bytes
+            || batches.iter().copied().all(is_replacement);
         let created = previous.created_at;
         let Some(next) = self.segments.get(index + 1).map(|next| next.base) else {
             return Ok(range);

@@ -106,6 +106,7 @@ impl PartitionLog {
             true => self.read_segment_list(SEGMENT_LIST_FILE)?,
             false => SegmentList::default(),
         };
+        self.remove_superseded_markers(&list)?;
         let mut foreign = self.load_first_batches(&mut list)?;
         let percent_max = expected.stray_percent_max;
         self.reject_returned_segments(&list, &mut foreign, percent_max, restart, now)?;

@@ -447,7 +447,7 @@ fn marker_is_not_written_if_its_index_cannot_be_opened() {
 }
 
 /// A flushed log with one transaction, which starts in the first segment and ends in the second.
-fn log_with_marker_in_second_segment(expires_producer: bool) -> Fixture {
+fn log_with_marker_in_second_segment(committed: bool, expires_producer: bool) -> Fixture {
     let mut fixture = Fixture::new(small_config());
     let (id, epoch) = (ProducerId(5), ProducerEpoch(0));
     let builder = BatchBuilder::new(Offset(0)).producer(id, epoch, 0);
@@ -458,7 +458,7 @@ fn log_with_marker_in_second_segment(expires_producer: bool) -> Fixture {
         fixture.append(0, &["filler"]);
     }
     let marker = EndTransactionMarker {
-        committed: true,
+        committed,
         coordinator_epoch: 1,
     };
     append(
@@ -504,8 +504,8 @@ fn is_stable(fixture: &mut Fixture) -> bool {
 #[test]
 fn transaction_stays_closed_if_its_marker_was_in_an_accepted_gap() {
     for expires_producer in [false, true] {
-        let fixture = &mut log_with_marker_in_second_segment(expires_producer);
-        let intact = &mut log_with_marker_in_second_segment(expires_producer);
+        let fixture = &mut log_with_marker_in_second_segment(true, expires_producer);
+        let intact = &mut log_with_marker_in_second_segment(true, expires_producer);
         let [lost, rest] = import_with_gap(fixture);
         let markers = fixture
             .log()
@@ -523,13 +523,41 @@ fn transaction_stays_closed_if_its_marker_was_in_an_accepted_gap() {
 }
 
 #[test]
+fn segments_that_are_put_back_supersede_the_new_markers() {
+    for is_clean in [true, false] {
+        let [fixture, intact] =
+            &mut [(); 2].map(|()| log_with_marker_in_second_segment(false, false));
+        let bases = segment_bases(fixture);
+        let [second, third] = import_with_gap(fixture);
+        let gap = second.start..third.end;
+        let markers = fixture.log().accept_imported_gap(gap, Some(&NO_OTHER_COPY));
+        assert_eq!(markers.unwrap(), Some(1));
+        match is_clean {
+            true => fixture.close_clean(),
+            false => fixture.crash_process(),
+        }
+        for &base in &bases[1..3] {
+            let path = segment_path(base, "log");
+            let content = intact.disk.content(&path);
+            fixture.disk.write_atomically(&path, &content).unwrap();
+        }
+        fixture.open();
+        assert_eq!(fixture.log().corrupt_ranges(), []);
+        assert!(!fixture.log().has_older_segment() && !fixture.log().has_lost_files());
+        let read = |it| read_batches(it, Offset::ZERO, third.end);
+        assert_eq!(aborted_transactions(fixture), aborted_transactions(intact));
+        assert!(read(fixture) == read(intact));
+    }
+}
+
+#[test]
 fn no_marker_is_written_if_the_rest_of_the_gap_may_abort_the_transaction() {
     let aborted = TransactionOutcomes {
         have_ended: true,
         aborted: vec![ProducerId(5)],
     };
     for outcomes in [None, Some(&aborted)] {
-        let fixture = &mut log_with_marker_in_second_segment(false);
+        let fixture = &mut log_with_marker_in_second_segment(true, false);
         let [lost, _] = import_with_gap(fixture);
         let markers = fixture.log().accept_imported_gap(lost, outcomes);
         assert_eq!(markers.unwrap(), Some(0));
@@ -538,8 +566,8 @@ fn no_marker_is_written_if_the_rest_of_the_gap_may_abort_the_transaction() {
 
 #[test]
 fn acceptance_applies_the_marker_of_an_earlier_repair() {
-    let fixture = &mut log_with_marker_in_second_segment(false);
-    let intact = &mut log_with_marker_in_second_segment(false);
+    let fixture = &mut log_with_marker_in_second_segment(true, false);
+    let intact = &mut log_with_marker_in_second_segment(true, false);
     let [repaired, lost] = import_with_gap(fixture);
     fixture.close_clean();
     remove_files(fixture, |name| name.ends_with(".snapshot"));
