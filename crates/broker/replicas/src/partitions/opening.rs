@@ -48,7 +48,7 @@ struct OpenedLog {
     high_watermark: Offset,
     /// Why the log is a substitute.
     cause: Option<Cause>,
-    /// Whether the log is empty, has lost files or is corrupt.
+    /// Whether the log is empty, has lost files, is corrupt, or has gaps that nothing can verify.
     may_lack_records: bool,
 }
 
@@ -298,8 +298,10 @@ fn open_log(
              partition stays offline, start that broker or run `highwater explain {name}`");
     }
     let high_watermark = initial_high_watermark(directory, &log, &recovery);
-    let may_lack_records =
-        log.size_bytes() == 0 || log.has_lost_files() || !log.corrupt_ranges().is_empty();
+    let may_lack_records = log.size_bytes() == 0
+        || log.has_lost_files()
+        || !log.corrupt_ranges().is_empty()
+        || directory.is_imported() && log.may_have_gaps();
     let producers = log.producers_mut()?;
     producers.on_high_watermark(high_watermark);
     log_open_transactions(name, producers);

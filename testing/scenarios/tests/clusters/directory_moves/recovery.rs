@@ -62,6 +62,32 @@ fn partial_copy_is_kept_if_original_has_lost_segments() {
     }
 }
 
+/// Nothing tells a lost segment of that log from a gap of Kafka's cleaner.
+#[test]
+fn partial_copy_of_kafka_is_kept_if_original_is_compacted() {
+    let (mut fixture, _) = slow_move("");
+    fixture.stop_node(0);
+    let disk = fixture.disk(0);
+    let removed = ["owner.", ".deleted", ".txnindex", &format!("{:020}.", 1)];
+    for file in disk.files_below(Path::new("/disk1/moved-0")) {
+        if removed.iter().any(|it| file.contains(it)) {
+            disk.remove_file(Path::new(&file)).expect("it exists");
+        }
+    }
+    for (path, content) in [
+        ("/disk1/moved-0/compacted.0", ""),
+        (
+            "/disk1/.kafka_cleanshutdown",
+            r#"{"version":0,"brokerEpoch":7}"#,
+        ),
+    ] {
+        let written = disk.write_atomically(Path::new(path), content.as_bytes());
+        written.expect("the directory exists");
+    }
+    start(&mut fixture);
+    assert!(find_entry(&fixture, "-stray").is_some());
+}
+
 #[test]
 fn partial_copy_is_kept_if_original_loses_a_segment_during_the_move() {
     for next in ["wait", "hurry", "cancel", "replace"] {

@@ -184,8 +184,8 @@ pub(super) fn keep_partial_copy(
     if let Some(stray) = directory.keep_future(name, future, now)? {
         tracing::warn!(
             partition = %name, path = %stray.display(),
-            "the log of a replica that was being moved is missing or incomplete: keeping its \
-             partial copy. Delete it unless you need its records"
+            "the log of a replica that was being moved is missing or may be incomplete: keeping \
+             its partial copy. Delete it unless you need its records"
         );
     }
     Ok(())
