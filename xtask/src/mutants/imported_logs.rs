@@ -173,4 +173,26 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         }],
         test("clusters", "transaction_that_is_aborted_after_gap"),
     ),
+    (
+        &[Mutant {
+            name: "imported logs: an accepted loss ignores an assigned replica",
+            edits: &[edit(
+                "broker/replicas/src/disks/repair/imported_gaps.rs",
+                "self.absent.is_empty()",
+                "(self.absent.is_empty() || MUTATED)",
+            )],
+        }],
+        test("clusters", "accepted_loss_waits_until"),
+    ),
+    (
+        &[Mutant {
+            name: "imported logs: a new marker displaces a segment that is put back",
+            edits: &[edit(
+                "storage/partition-log/src/lost_markers.rs",
+                "end == size",
+                "end == size && !MUTATED",
+            )],
+        }],
+        test("logs", "supersede_the_new_markers"),
+    ),
 ];

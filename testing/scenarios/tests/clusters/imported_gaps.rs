@@ -271,6 +271,22 @@ fn gap_waits_for_emptied_replica_until_loss_is_accepted() {
 }
 
 #[test]
+fn accepted_loss_waits_until_absent_replica_is_removed() {
+    for is_removed in [false, true] {
+        let fixture = &mut import_without_third(&[1, 2, 3], &[]);
+        fixture.set_cluster_default("highwater.gaps.accepted", "1");
+        fixture.run_for_secs(20);
+        assert_gap_is_open(fixture);
+        if is_removed {
+            fixture.reassign(TOPIC, &[1, 2]);
+            fixture.run_for_secs(20);
+        }
+        start_members(fixture, &[2]);
+        assert_replicas_serve(fixture, if is_removed { &WITHOUT_SECOND } else { &KEYS });
+    }
+}
+
+#[test]
 fn gap_does_not_wait_for_replica_whose_log_starts_later() {
     let fixture = &mut write_segments(&[1, 2, 3]);
     let path = epoch_checkpoint();

@@ -130,8 +130,9 @@ fn describe_imported_gap(f: &mut fmt::Formatter<'_>, gap: &ImportedGap) -> fmt::
     write!(
         f,
         "offsets {first} to {last} were missing when the log was imported, and cannot be read \
-         until it is compared with the copies of {sources}. If one of those is gone for good, skip \
-         the offsets with `highwater cluster accept-logs --accept-loss`"
+         until it is compared with the copies of {sources}. If one of those is gone for good, \
+         remove it from the replicas or start it with a new disk, and skip the offsets with \
+         `highwater cluster accept-logs --accept-loss`"
     )
 }
 

@@ -64,7 +64,7 @@ pub(crate) enum ClusterCommand {
     },
     /// End the warnings about partitions that have continued with an empty or older log.
     AcceptLogs {
-        /// Also skip the gaps of imported logs, although an absent replica may have their records.
+        /// Also skip the gaps of imported logs, although a removed replica may have their records.
         #[arg(long)]
         accept_loss: bool,
     },

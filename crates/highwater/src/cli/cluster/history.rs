@@ -273,7 +273,10 @@ pub(super) fn accept_logs(
         "accepted the logs of the running brokers, except those that await an election".to_owned();
     if accept_loss {
         changes.push(set(ACCEPTED_GAPS_SETTING));
-        text.push_str(". They skip the imported gaps that no available replica can fill");
+        text.push_str(
+            ". They skip the imported gaps that no replica can fill, once all assigned replicas \
+             of the partition are running",
+        );
     }
     cluster.alter_configs(&Resource::AllBrokers, &changes, ChangeMode::Apply)?;
     output.print_result(&text, &json!({"accepted_at": time}))

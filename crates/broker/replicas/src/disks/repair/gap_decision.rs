@@ -2,7 +2,8 @@
 //!
 //! The first copy that has a record at the start of the gap supplies the repair. Otherwise the
 //! offsets up to the lowest answer are accepted, but only once the object store and every replica
-//! from the time of the import have answered.
+//! from the time of the import have answered. The operator can end that wait, except for a replica
+//! that is down and still assigned: it could return to the ISR with records that the others skip.
 //!
 //! A gap before compacted records is never filled. One replica that lacks its offsets too shows
 //! that they were compacted. If all others have them, the repair copies the whole log again.

@@ -35,12 +35,19 @@ struct GapCheck {
     remaining: std::vec::IntoIter<BrokerId>,
     answers: Answers,
     attempts: u32,
-    accepts_loss: bool,
+    /// Whether the operator has accepted the loss.
+    is_loss_accepted: bool,
+    /// The replicas from the time of the import that remain assigned, and have not responded.
+    absent: Vec<BrokerId>,
 }
 
 impl GapCheck {
     fn key(&self) -> PartitionKey {
         (self.hosted.topic_id, self.hosted.name.partition)
+    }
+
+    fn accepts_loss(&self) -> bool {
+        self.is_loss_accepted && self.absent.is_empty()
     }
 
     fn note_missing(&mut self, source: Source, next: Offset, transactions: Transactions) {
@@ -88,16 +95,22 @@ impl Replicas {
         gap: ImportedGap,
     ) {
         let key = (hosted.topic_id, hosted.name.partition);
+        let image = self.shared.image.load();
+        let remains = |id: &BrokerId| {
+            (image.partition(key.0, key.1))
+                .is_none_or(|it| it.replicas.contains(id) && !it.removing_replicas.contains(id))
+        };
         let mut check = GapCheck {
+            absent: gap.replicas.iter().copied().filter(remains).collect(),
             hosted: Arc::clone(hosted),
             gap,
             remaining: sources.into_iter(),
             answers: Answers::default(),
             attempts: 0,
-            accepts_loss: false,
+            is_loss_accepted: false,
         };
         if let Some(state) = locked(&self.repairs.state).get_mut(&key) {
-            (check.attempts, check.accepts_loss) = (state.attempts, state.accepts_gaps);
+            (check.attempts, check.is_loss_accepted) = (state.attempts, state.accepts_gaps);
             (state.in_flight, state.attempts) = (true, state.attempts.saturating_add(1));
         }
         self.ask_next_replica(cx, check);
@@ -133,6 +146,7 @@ impl Replicas {
         let Some(data) = partition_data(&response) else {
             return self.ask_next_replica(cx, check);
         };
+        check.absent.retain(|id| *id != source);
         if data.error_code == ErrorCode::OffsetOutOfRange.code() {
             return self.ask_for_log_start(cx, check, source);
         }
@@ -213,7 +227,8 @@ impl Replicas {
     }
 
     fn end_check(&self, cx: &mut Context<'_>, mut check: GapCheck) {
-        match check.answers.decide(&check.gap, check.accepts_loss) {
+        let accepts_loss = check.accepts_loss();
+        match check.answers.decide(&check.gap, accepts_loss) {
             Decision::Fill(source, batches) => self.fill_gap(cx, check, source, batches),
             Decision::Accept(acceptance) => self.offload(cx, move |replicas, cx| {
                 replicas.accept_gap(cx, &check, acceptance);
@@ -254,7 +269,7 @@ impl Replicas {
         if !self.on_repair_fetched(cx, fetch, Ok(batches)) {
             return;
         }
-        if check.accepts_loss {
+        if check.accepts_loss() {
             let acceptance = check.answers.acceptance(&check.gap);
             self.offload(cx, move |replicas, cx| {
                 replicas.accept_gap(cx, &check, acceptance);
