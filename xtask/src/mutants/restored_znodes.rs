@@ -402,4 +402,15 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         }],
         test("clusters", "migration_distrusts"),
     ),
+    (
+        &[Mutant {
+            name: "tools: an idle controller misses the deletion of its commit znode",
+            edits: &[edit(
+                "controller/metadata-store/src/zookeeper/partition_writes.rs",
+                "|| ends_commits",
+                "|| ends_commits && !MUTATED",
+            )],
+        }],
+        test("clusters", "controller_resigns_while_a_znode"),
+    ),
 ];

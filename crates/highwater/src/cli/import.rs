@@ -363,8 +363,8 @@ fn collect_notes(
         }
         if !directory.stray_partitions.is_empty() {
             notes.push(format!(
-                "{path} has logs that the tree does not have on broker {broker}: {}; they move to \
-                 -stray directories and are kept for 7 days",
+                "{path} has logs that the tree does not have on broker {broker}: {}; they are not \
+                 served, and are kept for at least 7 days",
                 directory.stray_partitions.join(", ")
             ));
         }

@@ -357,11 +357,12 @@ impl Zookeeper {
             (Err(ZookeeperError::WriteFailed { index, error }), _)
                 if index >= COMMIT_INDEX_MIN && *error == ZookeeperError::NoNode =>
             {
-                let missing =
-                    content::with_path::<()>(paths::COMMIT, Err("it is missing".to_owned()));
-                if let Err(missing) = missing {
-                    tracing::error!("cannot become the active controller: {missing}");
-                }
+                tracing::error!(
+                    "cannot become the active controller: the znode {} cannot be used: it is \
+                     missing. Restore /highwater from a backup, or stop all brokers and run \
+                     `highwater cluster import-zookeeper`",
+                    paths::COMMIT
+                );
                 self.next_election_at = now.instant + RETRY_BACKOFF;
                 self.refresh_controller(effects);
             }
@@ -406,6 +407,9 @@ impl Zookeeper {
                 paths::COMMIT,
                 describe_failure(&result)
             );
+            if result == Err(ZookeeperError::NoNode) {
+                self.step_down(effects);
+            }
             return;
         };
         if let (Some((epoch, epoch_version)), Role::Standby) = (self.pending_election, &self.role) {

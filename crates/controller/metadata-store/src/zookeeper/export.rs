@@ -122,6 +122,7 @@ pub fn plan_export(tree: &ZnodeTree) -> Result<ExportPlan, Vec<ImportBlocker>> {
         path: path.clone(),
         version: None,
     }));
+    writes.extend(unfencing_write(tree));
     Ok(ExportPlan {
         dropped: count_dropped(image),
         history: with_next_term(&cluster),
@@ -160,6 +161,16 @@ fn producer_id_write(tree: &ZnodeTree, image: &Image) -> Option<Write> {
     (content::read_producer_ids(data).ok()? < Some(next)).then(|| Write::Set {
         path: paths::PRODUCER_IDS.to_owned(),
         data: content::encode_producer_ids(-1, next),
+        version: None,
+    })
+}
+
+/// Returns the write that lets Kafka start again.
+fn unfencing_write(tree: &ZnodeTree) -> Option<Write> {
+    let (data, _) = tree.get(paths::KAFKA_FEATURES)?;
+    (*data == content::encode_kafka_fence()).then(|| Write::Set {
+        path: paths::KAFKA_FEATURES.to_owned(),
+        data: content::encode_empty_features(),
         version: None,
     })
 }
@@ -290,6 +301,16 @@ mod tests {
         let state = content::read_state(&tree[STATE].0).expect("a state");
         assert_eq!(state.in_sync, [BrokerId(2), BrokerId(1)]);
         assert!(tree.keys().all(|path| !path.starts_with("/highwater")));
+        assert_eq!(
+            tree[paths::KAFKA_FEATURES].0,
+            content::encode_empty_features()
+        );
+    }
+
+    #[test]
+    fn imported_cluster_has_a_feature_that_stops_kafka() {
+        let features = &stopped_cluster(&[1])[paths::KAFKA_FEATURES].0;
+        assert!(String::from_utf8_lossy(features).contains("export-zookeeper"));
     }
 
     #[test]

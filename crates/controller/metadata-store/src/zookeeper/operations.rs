@@ -202,7 +202,12 @@ impl Zookeeper {
         if matches!(self.role, Role::Active(_)) {
             self.submit(OperationPurpose::Watch, Operation::Sync, effects);
         }
-        for path in [paths::CONTROLLER, paths::MIGRATION, paths::QUORUM_OFFER] {
+        for path in [
+            paths::CONTROLLER,
+            paths::CONTROLLER_EPOCH,
+            paths::MIGRATION,
+            paths::QUORUM_OFFER,
+        ] {
             self.watch_znode(path, effects);
         }
         self.read_znode(OperationPurpose::QuorumOffer, paths::QUORUM_OFFER, effects);
@@ -270,7 +275,7 @@ impl Zookeeper {
         }
         self.create_initial_znode(
             paths::KAFKA_FEATURES,
-            content::encode_empty_features(),
+            content::encode_kafka_fence(),
             effects,
         );
         // A node that already belongs to a cluster must not create a new one in an empty tree.

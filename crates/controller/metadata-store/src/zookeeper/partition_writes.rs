@@ -1,4 +1,5 @@
-//! Notices on the active controller that another program has changed the znodes of a topic.
+//! Notices on the active controller that another program has changed the znodes of a topic, or
+//! has deleted one that every commit needs.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -74,7 +75,9 @@ impl Zookeeper {
             .map(|_| below.to_owned());
         let written = paths::parse_partition_path(path).or(own_znode);
         let written = written.filter(|_| change != Change::Deleted);
-        if written.is_some() || topic.is_some() {
+        // An idle controller would otherwise seem healthy until it has to commit.
+        let ends_commits = change == Change::Deleted && paths::CHECKED_BY_COMMITS.contains(&path);
+        if written.is_some() || topic.is_some() || ends_commits {
             active.partition_writes.on_replaced(now.instant, written);
         }
     }
@@ -85,9 +88,7 @@ impl Zookeeper {
         if let Role::Active(active) = &mut self.role
             && active.partition_writes.next_deadline() <= now.instant
         {
-            tracing::warn!(
-                "another program has changed the znodes of a topic: reloading the metadata"
-            );
+            tracing::warn!("another program has changed or deleted znodes: reloading the metadata");
             active.partition_writes.reload_at = None;
             active.step_down_after_write();
             self.send_queued_writes(now, effects);

@@ -22,7 +22,14 @@ const TIMEOUT: Duration = Duration::from_secs(60);
 /// first.
 const KILLED_BROKER: i32 = 2;
 
-pub const INTENDED_DIFFERENCES: [IntendedDifference; 9] = [
+pub const INTENDED_DIFFERENCES: [IntendedDifference; 10] = [
+    IntendedDifference {
+        step: "",
+        path: "/feature",
+        field: "features.run-highwater-cluster-export-zookeeper",
+        allows: |kafka, _| kafka.is_null(),
+        reason: "Kafka's brokers exit at an unknown feature, and so cannot take over the cluster",
+    },
     IntendedDifference {
         step: "",
         path: "/config/brokers/-1",

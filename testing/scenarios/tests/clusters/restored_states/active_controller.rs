@@ -178,3 +178,18 @@ fn partition_fails_over_after_all_extra_znodes_are_deleted() {
     add_partition(fixture, &REPLICAS.map(|it| broker_id(it).0));
     assert_recovers_with(fixture, &[0, 1]);
 }
+
+#[test]
+fn controller_resigns_while_a_znode_for_its_commits_is_missing() {
+    for path in ["/highwater/commit", "/controller_epoch"] {
+        let fixture = &mut start(1, zookeeper_setups().next().unwrap());
+        fixture.run_for_secs(20);
+        let data = read(fixture, path).unwrap();
+        delete(fixture, path);
+        fixture.run_for_secs(10);
+        assert_eq!(fixture.find_active_controller(), None, "{path}");
+        put(fixture, path, &data);
+        fixture.wait_until("a controller", |it| it.find_image().is_some());
+        write(fixture, 1);
+    }
+}

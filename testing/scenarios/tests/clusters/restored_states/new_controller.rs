@@ -223,6 +223,24 @@ fn partition_that_a_tool_adds_before_a_failover_is_no_rollback() {
     }
 }
 
+/// The tools of Kafka before 2.8 do this (KAFKA-14190).
+#[test]
+fn topic_keeps_its_id_if_a_tool_drops_it_before_a_failover() {
+    let fixture = &mut start(1, zookeeper_setups().next().unwrap());
+    fixture.stop_node(3);
+    let path = format!("/brokers/topics/{TOPIC}");
+    let id = fixture.image().topic(TOPIC).unwrap().id.to_string();
+    append_partition(fixture, r#""1":[1]"#);
+    let znode = read(fixture, &path).unwrap().replace("topic_id", "unused");
+    put(fixture, &path, &znode);
+    restart_controller(fixture);
+    write(fixture, 1);
+    fixture.wait_until("a second leader", |it| it.partition(TOPIC, 1).has_leader());
+    let field = format!(r#""topic_id":"{id}""#);
+    assert!(read(fixture, &path).unwrap().contains(&field));
+    assert!(!has_unaccepted_rollback(fixture));
+}
+
 #[test]
 fn deleted_topic_that_returns_with_some_of_its_znodes_keeps_its_records() {
     for (has_states, elect) in [false, true]

@@ -154,17 +154,9 @@ fn kafka_znodes_are_loaded_only_after_import() {
         .expect("no import blockers")
         .writes
     {
-        let below = write.into_iter().map(|write| match write {
-            Write::Create {
-                path,
-                data,
-                ephemeral,
-            } => Write::Create {
-                path: format!("/a/chroot{path}"),
-                data,
-                ephemeral,
-            },
-            other => panic!("{other:?}"),
+        let below = write.into_iter().map(|mut write| {
+            write.prepend_chroot("/a/chroot");
+            write
         });
         let below: Vec<_> = below.collect();
         cluster

@@ -178,7 +178,7 @@ pub(super) fn read_stopped_cluster(tree: &ZnodeTree) -> Result<StoppedCluster, V
         controller_epoch,
         image,
         log_end: context.log_end.as_ref().and_then(LogEnd::position),
-        has_damage: !content.damage.is_empty(),
+        has_damage: !content.damage.is_empty() || content.damage.has_outdated_topics(),
     })
 }
 
@@ -374,7 +374,7 @@ fn is_known_root(path: &str) -> bool {
 
 /// Returns the writes that create the missing initial znodes and a placeholder registration for
 /// each broker. The placeholder records that the broker last ran Kafka, and has lost no data if it
-/// shut down cleanly.
+/// shut down cleanly. The last write also keeps Kafka from starting.
 fn import_writes(tree: &ZnodeTree, plan: &ImportPlan) -> Vec<Vec<Write>> {
     if plan.is_imported {
         return Vec::new();
@@ -404,7 +404,19 @@ fn import_writes(tree: &ZnodeTree, plan: &ImportPlan) -> Vec<Vec<Write>> {
         .chunks(CREATIONS_PER_WRITE_MAX)
         .map(<[Write]>::to_vec)
         .collect();
-    writes.push(vec![create(paths::COMMIT.to_owned(), Bytes::new())]);
+    let (path, data) = (
+        paths::KAFKA_FEATURES.to_owned(),
+        content::encode_kafka_fence(),
+    );
+    let fence = match tree.contains_key(&path) {
+        true => Write::Set {
+            path,
+            data,
+            version: None,
+        },
+        false => create(path, data),
+    };
+    writes.push(vec![fence, create(paths::COMMIT.to_owned(), Bytes::new())]);
     writes
 }
 

@@ -53,10 +53,13 @@ fn all_metadata_of_real_kafka_cluster_is_imported() {
 }
 
 #[test]
-fn import_only_creates_znodes_ending_with_highwater_marker() {
+fn import_changes_only_the_features_and_ends_with_highwater_marker() {
     let mut tree = kafka_tree();
     let before = tree.clone();
     for write in plan_import(&tree).expect("an import plan").writes.concat() {
+        if matches!(&write, Write::Set { path, .. } if path == paths::KAFKA_FEATURES) {
+            continue;
+        }
         let Write::Create {
             path,
             data,

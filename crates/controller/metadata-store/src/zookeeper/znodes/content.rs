@@ -191,6 +191,14 @@ pub(crate) fn encode_empty_features() -> Bytes {
     json_bytes(&json!({"version": 2, "status": 1, "features": {}}))
 }
 
+/// Encodes `/feature` with a feature that Kafka does not support, so that its brokers exit. Their
+/// error quotes the name.
+pub(crate) fn encode_kafka_fence() -> Bytes {
+    let levels = json!({"min_version_level": 1, "max_version_level": 1});
+    let features = json!({"run-highwater-cluster-export-zookeeper": levels});
+    json_bytes(&json!({"version": 2, "status": 1, "features": features}))
+}
+
 /// Encodes `/highwater/commit`.
 pub(crate) fn encode_commit(epoch: ControllerEpoch, sequence: u64) -> Bytes {
     json_bytes(&json!({"version": 1, "controller_epoch": epoch.0, "sequence": sequence}))
@@ -249,14 +257,20 @@ pub(crate) struct Assignment {
 
 pub(crate) type Assignments = BTreeMap<i32, Assignment>;
 
-pub(crate) fn read_topic(data: &[u8]) -> ParseResult<(TopicId, Assignments)> {
+/// Reads `/brokers/topics/T`. The tools of Kafka before 2.8 drop its ID, so it may be `known_id`.
+pub(crate) fn read_topic(
+    data: &[u8],
+    known_id: Option<TopicId>,
+) -> ParseResult<(TopicId, Assignments)> {
     let object = parse_versioned(data, 3)?;
-    let Ok(topic_id) = string_field(&object, "topic_id") else {
-        let reason = "it has no \"topic_id\": a release of Kafka before 2.8 wrote it last. Start \
-                      the cluster once with Kafka 2.8 or later, which gives every topic an id";
-        return Err(reason.to_owned());
+    let topic_id = match string_field(&object, "topic_id") {
+        Ok(id) => parse_uuid(id)?,
+        Err(_) => known_id.ok_or(
+            "it has no \"topic_id\": Kafka before 2.8 or one of its tools wrote it. Add the ID in \
+             the topic's partition.metadata files, or remove the znode if the topic has no logs. \
+             Before an import, start the cluster once with Kafka 2.8 or later instead",
+        )?,
     };
-    let topic_id = parse_uuid(topic_id)?;
     let read = |name: &str| -> ParseResult<BTreeMap<i32, Vec<BrokerId>>> {
         let Some(value) = object.get(name) else {
             return Ok(BTreeMap::new());
@@ -288,6 +302,10 @@ pub(crate) fn read_topic(data: &[u8]) -> ParseResult<(TopicId, Assignments)> {
         (index, assignment)
     });
     Ok((topic_id, assignments.collect()))
+}
+
+pub(super) fn lacks_topic_id(data: &[u8]) -> bool {
+    parse_object(data).is_ok_and(|it| string_field(&it, "topic_id").is_err())
 }
 
 /// Encodes `/brokers/topics/T/partitions/P/state`.

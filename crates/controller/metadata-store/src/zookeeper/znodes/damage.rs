@@ -60,6 +60,10 @@ impl Damage {
             && !self.has_foreign_settings
     }
 
+    pub(crate) fn has_outdated_topics(&self) -> bool {
+        !self.outdated_topics.is_empty()
+    }
+
     pub(crate) fn has_replaced_states(&self) -> bool {
         !self.replaced_states.is_empty()
     }

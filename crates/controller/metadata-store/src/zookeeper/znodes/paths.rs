@@ -109,6 +109,8 @@ pub fn secure_access(chroot: &str) -> AclPolicy {
 pub(crate) const WATCHED_PATHS: [&str; 4] = [TOPICS, PRODUCER_IDS, HIGHWATER_ROOT, CONFIG_CHANGES];
 /// Paths that change with every commit, and are therefore read only after an election.
 pub(crate) const WRITTEN_BY_COMMITS: [&str; 2] = [HIGHWATER_ROOT, COMMIT];
+/// Paths without which every commit and election fails.
+pub(crate) const CHECKED_BY_COMMITS: [&str; 2] = [CONTROLLER_EPOCH, COMMIT];
 /// Paths of ACLs, users and quotas.
 pub(crate) const SECURITY_PATHS: [&str; 5] = [
     ACLS,

@@ -203,16 +203,17 @@ impl TreeReader<'_> {
     }
 
     fn read_topic(&mut self, path: &str, name: &str, data: &[u8]) -> Result<(), MalformedZnode> {
-        let (topic_id, mut assignments) = with_path(path, content::read_topic(data))?;
+        let extras_path = paths::topic_extras(name);
+        let extras = self.cache.get(&extras_path);
+        let extras = extras.map(|(data, _)| content::read_topic_extras(data));
+        let known_id = with_path(&extras_path, extras.transpose())?;
+        let (topic_id, mut assignments) = with_path(path, content::read_topic(data, known_id))?;
         let record = TopicRecord {
             name: name.into(),
             topic_id,
         };
         self.push(path, record.into());
-        let extras_path = paths::topic_extras(name);
-        let extras = self.cache.get(&extras_path);
-        let extras = extras.map(|(data, _)| content::read_topic_extras(data));
-        let ids_match = with_path(&extras_path, extras.transpose())?.map(|it| it == topic_id);
+        let ids_match = known_id.map(|it| it == topic_id);
         let extras_match_topic = ids_match == Some(true);
         let omits_partitions =
             extras_match_topic && self.add_omitted_partitions(name, &mut assignments);
@@ -220,6 +221,8 @@ impl TreeReader<'_> {
             self.damage.outdated_topics.push(topic_id);
             let keys = assignments.keys().map(|it| (topic_id, PartitionIndex(*it)));
             self.damage.replaced_states.extend(keys);
+        } else if content::lacks_topic_id(data) {
+            self.damage.outdated_topics.push(topic_id);
         }
         for (index, assignment) in assignments {
             let index = PartitionIndex(index);

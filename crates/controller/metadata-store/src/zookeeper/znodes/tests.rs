@@ -493,7 +493,7 @@ fn malformed_znode_error_names_its_path() {
         ("/brokers/topics/t", "", "valid JSON"),
         ("/brokers/topics/t", "[]", "not a JSON object"),
         (
-            "/brokers/topics/t",
+            "/brokers/topics/unknown",
             r#"{"version":2,"partitions":{"0":[1]}}"#,
             "2.8",
         ),
