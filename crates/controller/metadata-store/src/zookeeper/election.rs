@@ -359,8 +359,9 @@ impl Zookeeper {
             {
                 tracing::error!(
                     "cannot become the active controller: the znode {} cannot be used: it is \
-                     missing. Restore /highwater from a backup, or stop all brokers and run \
-                     `highwater cluster import-zookeeper`",
+                     missing. Nothing was changed; create it with ZooKeeper's shell. If all of \
+                     /highwater is gone, stop all brokers and run `highwater cluster \
+                     import-zookeeper`",
                     paths::COMMIT
                 );
                 self.next_election_at = now.instant + RETRY_BACKOFF;
