@@ -6,8 +6,9 @@
 
 use std::fmt;
 use std::ops::Range;
+use std::path::PathBuf;
 
-use types::{BrokerId, Offset};
+use types::{BrokerId, Now, Offset};
 
 use crate::corruption::CorruptRange;
 use crate::error::{LogError, allow_shortage};
@@ -15,6 +16,7 @@ use crate::listing::DirectoryListing;
 use crate::log::PartitionLog;
 use crate::lost_markers::TransactionOutcomes;
 use crate::segment_list::flush_list;
+use crate::tail_copy::SetAsideOptions;
 
 /// The first word of a gap's line in `damaged-ranges`. Earlier releases skip such lines.
 const KIND_PLAIN: &str = "imported";
@@ -160,6 +162,21 @@ impl PartitionLog {
             self.skip_offsets(&offsets)?;
         }
         Ok(Some(markers))
+    }
+
+    /// Sets a copy of the segments aside that an operator has put into an accepted gap (blocking).
+    /// The other replicas do not compare that gap again, so they may outlive these records.
+    pub(crate) fn copy_inserted_segments(
+        &mut self,
+        listing: &DirectoryListing,
+        percent_max: u32,
+        now: Now,
+    ) -> Result<Option<PathBuf>, LogError> {
+        let mut bases = listing.listed.inserted.clone();
+        bases.retain(|it| {
+            self.may_have_gaps() && *it >= self.cleaned_end() && self.segment_at(*it).is_some()
+        });
+        self.set_segments_aside(&bases, SetAsideOptions::precaution(percent_max), now)
     }
 
     /// Removes `offsets` from the start of their corrupt range.

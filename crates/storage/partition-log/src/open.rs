@@ -109,6 +109,9 @@ impl PartitionLog {
         if let Some(former_start) = ignored_start.filter(|_| is_edited) {
             log.copy_undeleted_records(former_start, percent_max, now)?;
         }
+        if expected.has_other_replicas {
+            recovery.inserted_segments = log.copy_inserted_segments(&listing, percent_max, now)?;
+        }
         recovery.deleted_offsets = log.restored_offsets_below_start(restart);
         log.check_for_older_segment(&listing.listed)?;
         log.finish_open(&listing, &orphans, has_lost_indexes, end, restart, now)?;

@@ -287,6 +287,29 @@ fn accepted_loss_waits_until_absent_replica_is_removed() {
 }
 
 #[test]
+fn segment_that_returns_to_an_accepted_gap_outlives_its_replica() {
+    let fixture = &mut write_segments(&[1, 2, 3]);
+    let (disk, path) = (fixture.disk(0), segment_path(1));
+    let segment = disk.read(&path).unwrap();
+    leave_to_kafka(fixture, [&[1], &[1], &[1]]);
+    start_members(fixture, &[0, 1, 2]);
+    fixture.stop_node(0);
+    write_file(fixture, 0, &path, &segment);
+    start_members(fixture, &[0]);
+    assert_eq!(Vec::from_iter(stored_values(fixture, 0).into_keys()), KEYS);
+    fixture.reassign(TOPIC, &[2, 3]);
+    fixture.run_for_secs(120);
+    let files = disk.files_below(Path::new("/data"));
+    let copies = Vec::from_iter(
+        files
+            .iter()
+            .filter(|it| it.contains("-stray/") && it.ends_with("1.log")),
+    );
+    assert_eq!(copies.len(), 1, "{files:?}");
+    assert_eq!(disk.read(Path::new(copies[0])).unwrap(), segment);
+}
+
+#[test]
 fn gap_does_not_wait_for_replica_whose_log_starts_later() {
     let fixture = &mut write_segments(&[1, 2, 3]);
     let path = epoch_checkpoint();

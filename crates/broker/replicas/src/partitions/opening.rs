@@ -388,6 +388,11 @@ fn log_recovery(name: &TopicPartition, recovery: &Recovery) {
              put it back, and remove segment-list.deleted and active.*", path.display()
         );
     }
+    if let Some(path) = &recovery.inserted_segments {
+        tracing::warn!(partition = %name,
+            "a segment was put into a gap that the other replicas skip: put it back on each of \
+             them too, and then delete its copy in {}", path.display());
+    }
     if let Some(missing) = &recovery.missing_offsets {
         tracing::error!(
             name: "segment files are missing", partition = %name, from = %missing.start,
