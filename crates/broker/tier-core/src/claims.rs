@@ -16,6 +16,8 @@ use types::{Instant, Uuid};
 const UNCONTESTED_INTERVALS: u32 = 3;
 /// How long a claim is used. A bucket's expiration rule would remove an old one.
 const RENEWAL_INTERVAL: Duration = Duration::from_hours(12);
+/// The first bytes of a claim with which a cluster takes over the store.
+const TAKEOVER_PREFIX: &[u8] = b"take";
 
 /// The claims in one catalogue partition.
 #[derive(Clone, Debug, Default)]
@@ -29,6 +31,13 @@ pub struct Claims {
 impl Claims {
     pub const ANNOUNCED: SegmentState = SegmentState::CopyStarted;
     pub const STORED: SegmentState = SegmentState::CopyFinished;
+
+    /// Turns a random ID into that of a claim for a takeover.
+    #[must_use]
+    pub fn takeover_id(mut random: Uuid) -> Uuid {
+        random.0[..TAKEOVER_PREFIX.len()].copy_from_slice(TAKEOVER_PREFIX);
+        random
+    }
 
     pub(crate) fn apply(&mut self, id: Uuid, state: SegmentState) {
         let next = self.positions.len();
@@ -75,6 +84,8 @@ pub enum Ownership {
 pub struct Claimant {
     stored_at: Option<Instant>,
     has_seen_foreign: bool,
+    /// The number of foreign takeovers in the last listing.
+    seen_takeovers: usize,
 }
 
 impl Claimant {
@@ -82,11 +93,18 @@ impl Claimant {
     pub fn on_listing(
         &mut self,
         listed_at: Instant,
-        has_foreign: bool,
+        foreign: &[Uuid],
         interval: Duration,
     ) -> Ownership {
+        let has_foreign = !foreign.is_empty();
         // A copy of the running cluster knows the current claim, so only a new one can stop it.
         if !std::mem::replace(&mut self.has_seen_foreign, has_foreign) && has_foreign {
+            self.stored_at = None;
+        }
+        // So does a cluster that takes over. Responding to every claim would never end.
+        let is_takeover = |id: &&Uuid| id.0.starts_with(TAKEOVER_PREFIX);
+        let takeovers = foreign.iter().filter(is_takeover).count();
+        if std::mem::replace(&mut self.seen_takeovers, takeovers) < takeovers {
             self.stored_at = None;
         }
         let delay = interval.saturating_mul(UNCONTESTED_INTERVALS);
@@ -115,7 +133,7 @@ mod tests {
         claimant.on_claim_stored(Instant(0));
         let results = [1, 23].map(|hours| {
             let now = Instant(0) + Duration::from_hours(hours);
-            claimant.on_listing(now, false, Duration::from_secs(30))
+            claimant.on_listing(now, &[], Duration::from_secs(30))
         });
         assert_eq!(results, [Ownership::Exclusive, Ownership::NeedsClaim]);
     }

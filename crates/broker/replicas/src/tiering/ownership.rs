@@ -181,6 +181,7 @@ impl CheckState {
             }
             // The foreign claims become earlier claims of this cluster.
             self.pending.take_if(|_| !foreign.is_empty());
+            (self.pending).get_or_insert_with(|| Claims::takeover_id(task.shared.random_id()));
             writer.update(&foreign, Claims::ANNOUNCED).await?;
             self.make_claim(writer, events).await?;
             writer.update(&[takeover], Claims::ANNOUNCED).await?;
@@ -193,7 +194,7 @@ impl CheckState {
             _ => task.verify_store(shard).await?,
         }
         let interval = task.shared.config.tiering.task_interval;
-        match (self.claimant).on_listing(listing.started_at, !foreign.is_empty(), interval) {
+        match (self.claimant).on_listing(listing.started_at, &foreign, interval) {
             Ownership::NeedsClaim => self.make_claim(writer, events).await.map(|()| false),
             Ownership::Pending => Ok(false),
             Ownership::Shared => Err(shared_store(&task.claim_key(shard, foreign[0]))),

@@ -93,6 +93,26 @@ fn drill_from_live_snapshot_stops_all_deletions_until_takeover() {
 }
 
 #[test]
+fn running_cluster_contests_every_takeover() {
+    let original = &mut start_with_remote_records(NO_DELAY, &ConfigSource::Unset);
+    let backup = restart(original);
+    let drill = &mut Fixture::with_seed(2, Layout::Combined(1), &original.properties);
+    drill.disk(0).restore(&backup);
+    mirror_store(original, drill);
+    drill.start_nodes();
+    run_both(original, drill);
+    for _ in 0..3 {
+        take_store(drill);
+        run_both(original, drill);
+        assert!(problems_of(drill, REMOTE_LOG_METADATA).contains("remote_store_shared"));
+    }
+    let objects = original.cluster.simulation.store().objects().clone();
+    drill.delete_topic(TOPIC);
+    run_both(original, drill);
+    assert!(*original.cluster.simulation.store().objects() == objects);
+}
+
+#[test]
 fn declared_restore_voids_latest_claim() {
     let fixture = &mut start_with_remote_records(NO_DELAY, &ConfigSource::Unset);
     fixture.stop_node(0);
