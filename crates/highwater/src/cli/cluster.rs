@@ -9,6 +9,7 @@ mod events;
 mod features;
 pub(super) mod health;
 pub(super) mod history;
+mod kept_records;
 mod log_level;
 pub(super) mod move_replicas;
 pub(super) mod recover_quorum;

@@ -115,3 +115,31 @@ fn wait_reports_unreachable_broker() {
     waiting.wait().expect("it ends");
     assert!(is_reported, "after {progress:?}");
 }
+
+#[test]
+fn emptied_directory_is_reported_with_the_logs_of_unknown_topics() {
+    let data = tempfile::tempdir().expect("a directory");
+    let path = |name: &str| data.path().join(name).display().to_string();
+    let (first, second) = (path("first"), path("second"));
+    let start = || start_node_with(&format!("log.dirs={first},{second}"));
+    let mut node = start();
+    check(&node, "topic create orders --partitions 1", 0, "");
+    assert_outcome(
+        execute(command(&node, BINARY).args(["produce", "orders"]), "a\n"),
+        0,
+        "",
+    );
+    node.kill();
+    let (log, unknown) = (
+        Path::new(&first).join("orders-0"),
+        Path::new(&second).join("newer-0"),
+    );
+    fs::create_dir(&unknown).expect("created");
+    let segment = "00000000000000000000.log";
+    fs::copy(log.join(segment), unknown.join(segment)).expect("copied");
+    let metadata = "version: 0\ntopic_id: AAAAAAAAAAAAAAAAAAAABw\n";
+    fs::write(unknown.join("partition.metadata"), metadata).expect("written");
+
+    let empty_second = format!("cluster move-replicas --broker 1 --from {second} --wait");
+    check(&start(), &empty_second, 0, &unknown.display().to_string());
+}

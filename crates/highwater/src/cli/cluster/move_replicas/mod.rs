@@ -13,6 +13,7 @@ use client::{ClientError, Cluster, DirectoryUsage, PartitionName};
 use protocol::ErrorCode;
 use serde_json::json;
 
+use super::kept_records::warn_about_kept_records;
 use crate::cli::arguments::MoveReplicasCommand;
 use crate::cli::failure::{FAILED, PARTIAL, REJECTED};
 use crate::cli::output::Output;
@@ -63,6 +64,7 @@ pub(super) fn run(
     if let Some(from) = from {
         source::check_no_incoming_move(from, broker)?;
         source::warn_about_metadata_log(cluster, from, broker);
+        warn_about_kept_records(cluster, broker);
     }
     if moves.is_empty() {
         from.map_or(Ok(()), |from| source::check_empty(from, broker))?;
