@@ -73,13 +73,14 @@ fn check_tree(input: &Bytes) -> bool {
     let tree = parse_tree(&String::from_utf8_lossy(input));
     match plan_import(&tree) {
         Ok(plan) => {
-            let creates_new_znode = |write: &Write| match write {
+            let keeps_metadata = |write: &Write| match write {
                 Write::Create { path, .. } => !tree.contains_key(path),
+                Write::Set { path, .. } => path == "/feature",
                 _ => false,
             };
             assert!(
-                plan.writes.concat().iter().all(creates_new_znode),
-                "a takeover must only create new znodes"
+                plan.writes.concat().iter().all(keeps_metadata),
+                "an import must change no existing znode except /feature"
             );
             true
         }

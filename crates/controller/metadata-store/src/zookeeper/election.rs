@@ -65,6 +65,7 @@ impl Zookeeper {
             }
             (Ok(stored_id), _) => {
                 self.cluster_id = Some(stored_id);
+                self.fence_kafka(effects);
                 // Register only after this check, so that the node never appears in another
                 // cluster, even briefly.
                 self.register(now, effects);

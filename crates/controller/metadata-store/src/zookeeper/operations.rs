@@ -63,6 +63,8 @@ pub(super) enum OperationPurpose {
     NotificationCount(&'static str, Vec<String>),
     /// Deletes a znode that may no longer exist.
     Deletion,
+    /// Writes `/feature`. The next connection repeats a write that fails.
+    Fence,
 }
 
 type Result = std::result::Result<OperationResponse, ZookeeperError>;
@@ -285,6 +287,20 @@ impl Zookeeper {
         }
     }
 
+    /// Keeps Kafka from starting. An earlier release or a restore may have left it possible.
+    pub(super) fn fence_kafka(&mut self, effects: &mut Effects) {
+        let write = Write::Set {
+            path: paths::KAFKA_FEATURES.to_owned(),
+            data: content::encode_kafka_fence(),
+            version: None,
+        };
+        self.submit(
+            OperationPurpose::Fence,
+            Operation::Write(vec![write]),
+            effects,
+        );
+    }
+
     fn create_initial_znode(&mut self, path: &str, data: bytes::Bytes, effects: &mut Effects) {
         let create = Write::Create {
             path: path.to_owned(),
@@ -364,7 +380,9 @@ impl Zookeeper {
             OperationPurpose::NotificationCount(parent, names) => {
                 self.on_notification_count(parent, &names, result, effects);
             }
-            OperationPurpose::Resignation | OperationPurpose::Deletion => {}
+            OperationPurpose::Resignation
+            | OperationPurpose::Deletion
+            | OperationPurpose::Fence => {}
         }
     }
 

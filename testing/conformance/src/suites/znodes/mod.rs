@@ -26,7 +26,7 @@ pub const INTENDED_DIFFERENCES: [IntendedDifference; 10] = [
     IntendedDifference {
         step: "",
         path: "/feature",
-        field: "features.run-highwater-cluster-export-zookeeper",
+        field: "features.needs-export-zookeeper-of-highwater-0.4",
         allows: |kafka, _| kafka.is_null(),
         reason: "Kafka's brokers exit at an unknown feature, and so cannot take over the cluster",
     },

@@ -193,3 +193,19 @@ fn controller_resigns_while_a_znode_for_its_commits_is_missing() {
         write(fixture, 1);
     }
 }
+
+#[test]
+fn broker_keeps_kafka_out_of_a_cluster_of_an_earlier_release() {
+    let fixture = &mut start(1, zookeeper_setups().next().unwrap());
+    put(
+        fixture,
+        "/feature",
+        r#"{"version":2,"status":1,"features":{}}"#,
+    );
+    restart_controller(fixture);
+    assert!(
+        read(fixture, "/feature")
+            .unwrap()
+            .contains("export-zookeeper")
+    );
+}

@@ -195,7 +195,7 @@ pub(crate) fn encode_empty_features() -> Bytes {
 /// error quotes the name.
 pub(crate) fn encode_kafka_fence() -> Bytes {
     let levels = json!({"min_version_level": 1, "max_version_level": 1});
-    let features = json!({"run-highwater-cluster-export-zookeeper": levels});
+    let features = json!({"needs-export-zookeeper-of-highwater-0.4": levels});
     json_bytes(&json!({"version": 2, "status": 1, "features": features}))
 }
 
