@@ -63,8 +63,10 @@ impl PartitionLog {
             let repair = self.repair(offsets.start, &markers)?;
             (repair.file().sync_data())
                 .context(|| format!("flushing {}", self.path().display()))?;
-            let is_finished = self.finish_repair(&repair)?;
-            assert!(is_finished, "the log has changed while it was borrowed");
+            if !self.finish_repair(&repair)? {
+                let reason = "the markers that were just written cannot be read";
+                return Err(LogError::InvalidBatch(reason.to_owned()));
+            }
         }
         Ok(markers.len())
     }

@@ -280,6 +280,9 @@ fn accepted_loss_waits_until_absent_replica_is_removed() {
         if is_removed {
             fixture.reassign(TOPIC, &[1, 2]);
             fixture.run_for_secs(20);
+            assert_gap_is_open(fixture);
+            fixture.set_cluster_default("highwater.gaps.accepted", "2");
+            fixture.run_for_secs(20);
         }
         start_members(fixture, &[2]);
         assert_replicas_serve(fixture, if is_removed { &WITHOUT_SECOND } else { &KEYS });

@@ -228,6 +228,14 @@ impl Replicas {
 
     fn end_check(&self, cx: &mut Context<'_>, mut check: GapCheck) {
         let accepts_loss = check.accepts_loss();
+        // The first responses of a replica that returns may not have its records yet.
+        if check.is_loss_accepted
+            && !accepts_loss
+            && !check.answers.are_sufficient(&check.gap)
+            && let Some(state) = locked(&self.repairs.state).get_mut(&check.key())
+        {
+            state.accepts_gaps = false;
+        }
         match check.answers.decide(&check.gap, accepts_loss) {
             Decision::Fill(source, batches) => self.fill_gap(cx, check, source, batches),
             Decision::Accept(acceptance) => self.offload(cx, move |replicas, cx| {
