@@ -266,9 +266,9 @@ pub(crate) fn read_topic(
     let topic_id = match string_field(&object, "topic_id") {
         Ok(id) => parse_uuid(id)?,
         Err(_) => known_id.ok_or(
-            "it has no \"topic_id\": Kafka before 2.8 or one of its tools wrote it. Add the ID in \
-             the topic's partition.metadata files, or remove the znode if the topic has no logs. \
-             Before an import, start the cluster once with Kafka 2.8 or later instead",
+            "it has no \"topic_id\": Kafka before 2.8 or one of its tools wrote it. Copy the ID \
+             from a partition.metadata file of the topic, or remove the znode if the topic has no \
+             logs. Before an import, start the cluster once with Kafka 2.8 or later instead",
         )?,
     };
     let read = |name: &str| -> ParseResult<BTreeMap<i32, Vec<BrokerId>>> {
