@@ -150,7 +150,9 @@ impl Replicas {
         if data.error_code == ErrorCode::OffsetOutOfRange.code() {
             return self.ask_for_log_start(cx, check, source);
         }
-        let (gap_end, high_watermark) = (Offset(data.gap_end), Offset(data.high_watermark));
+        let is_unreadable = data.error_code == ErrorCode::KafkaStorageError.code();
+        let gap_end = is_unreadable.then_some(Offset(data.log_start_offset));
+        let high_watermark = Offset(data.high_watermark);
         let batches = decode_batches(response);
         let next = match batches.as_deref() {
             Ok([first, ..]) if check.is_filled_by(first) => {
@@ -160,7 +162,7 @@ impl Replicas {
             }
             Ok([first, ..]) => first.header().base_offset,
             Ok([]) => high_watermark,
-            Err(_) => gap_end,
+            Err(_) => gap_end.unwrap_or(Offset::NONE),
         };
         self.on_next_offset(cx, check, source, next);
     }

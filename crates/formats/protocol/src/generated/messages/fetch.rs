@@ -565,8 +565,6 @@ pub mod response {
         pub preferred_read_replica: i32,
         /// `Records`, records, versions 0+, nullable 0+.
         pub records: Option<Records>,
-        /// `GapEnd`, int64, versions 12+, tag 18519, default -1, ignorable.
-        pub gap_end: i64,
     }
 
     impl Default for PartitionData {
@@ -583,7 +581,6 @@ pub mod response {
                 aborted_transactions: Some(Default::default()),
                 preferred_read_replica: -1,
                 records: None,
-                gap_end: -1,
             }
         }
     }
@@ -616,7 +613,6 @@ pub mod response {
                         0 => value.diverging_epoch = EpochEndOffset::read(reader, version)?,
                         1 => value.current_leader = LeaderIdAndEpoch::read(reader, version)?,
                         2 => value.snapshot_id = SnapshotId::read(reader, version)?,
-                        18519 => value.gap_end = reader.i64("PartitionData.GapEnd")?,
                         _ => tags.skip(reader)?,
                     }
                 }
@@ -669,11 +665,6 @@ pub mod response {
                 if self.snapshot_id != SnapshotId::default() {
                     let start = writer.begin_tag(&count, 2);
                     self.snapshot_id.write(writer, version)?;
-                    writer.end_tag(start);
-                }
-                if self.gap_end != -1 {
-                    let start = writer.begin_tag(&count, 18519);
-                    writer.i64(self.gap_end);
                     writer.end_tag(start);
                 }
             }
