@@ -63,6 +63,7 @@ pub(super) enum OperationPurpose {
     NotificationCount(&'static str, Vec<String>),
     /// Deletes a znode that may no longer exist.
     Deletion,
+    ReadFence,
     /// Writes `/feature`. The next connection repeats a write that fails.
     Fence,
 }
@@ -289,9 +290,17 @@ impl Zookeeper {
 
     /// Keeps Kafka from starting. An earlier release or a restore may have left it possible.
     pub(super) fn fence_kafka(&mut self, effects: &mut Effects) {
+        self.read_znode(OperationPurpose::ReadFence, paths::KAFKA_FEATURES, effects);
+    }
+
+    fn on_fence_read(&mut self, result: Result, effects: &mut Effects) {
+        let data = content::encode_kafka_fence();
+        if matches!(result, Ok(OperationResponse::Node(stored, _)) if stored == data) {
+            return;
+        }
         let write = Write::Set {
             path: paths::KAFKA_FEATURES.to_owned(),
-            data: content::encode_kafka_fence(),
+            data,
             version: None,
         };
         self.submit(
@@ -326,6 +335,7 @@ impl Zookeeper {
             OperationPurpose::CreateInitialZnode(path) => {
                 self.on_initial_znode_created(&path, result, effects)
             }
+            OperationPurpose::ReadFence => self.on_fence_read(result, effects),
             OperationPurpose::ReadMarker => self.on_marker(result, effects),
             OperationPurpose::Watch => {
                 if let Err(error) = result {

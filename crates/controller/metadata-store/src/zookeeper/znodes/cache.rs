@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 use bytes::Bytes;
 use environment::Stat;
 use metadata::{Config, ConfigResource, Image, Position};
-use types::TopicId;
 
 use super::{content, paths};
 
@@ -90,11 +89,6 @@ pub(super) fn history(cache: &ZnodeCache) -> Option<Image> {
     Image::from_snapshot(Position::default(), records).ok()
 }
 
-/// Returns the ID that a topic has under `/highwater`.
-fn known_topic_id(cache: &ZnodeCache, name: &str) -> Option<TopicId> {
-    content::read_topic_extras(&cache.get(&paths::topic_extras(name))?.0).ok()
-}
-
 pub(super) fn has_topic(cache: &ZnodeCache, name: &str) -> bool {
     cache.contains_key(&paths::topic(name)) && !is_deleted(cache, name)
 }
@@ -108,7 +102,8 @@ pub(crate) fn is_deleted(cache: &ZnodeCache, name: &str) -> bool {
             let topic = cache.get(&paths::topic(name));
             *marker == content::COMMITTED_DELETION
                 || topic.is_none_or(|(data, _)| {
-                    content::read_topic(data, known_topic_id(cache, name)).is_err()
+                    let has_extras = || cache.contains_key(&paths::topic_extras(name));
+                    !content::read_topic(data).is_ok_and(|(id, _)| id.is_some() || has_extras())
                 })
         })
 }

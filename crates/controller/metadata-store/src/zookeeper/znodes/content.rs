@@ -257,20 +257,16 @@ pub(crate) struct Assignment {
 
 pub(crate) type Assignments = BTreeMap<i32, Assignment>;
 
-/// Reads `/brokers/topics/T`. The tools of Kafka before 2.8 drop its ID, so it may be `known_id`.
-pub(crate) fn read_topic(
-    data: &[u8],
-    known_id: Option<TopicId>,
-) -> ParseResult<(TopicId, Assignments)> {
+/// The error for a topic whose ID is neither in its znode nor under `/highwater`.
+pub(super) const MISSING_TOPIC_ID: &str = "it has no \"topic_id\": Kafka before 2.8 or one of its tools \
+    wrote it. Copy the ID from a partition.metadata file of the topic, or remove the znode if the \
+    topic has no logs. Before an import, start the cluster once with Kafka 2.8 or later instead";
+
+/// Reads `/brokers/topics/T`. The tools of Kafka before 2.8 drop the topic ID.
+pub(crate) fn read_topic(data: &[u8]) -> ParseResult<(Option<TopicId>, Assignments)> {
     let object = parse_versioned(data, 3)?;
-    let topic_id = match string_field(&object, "topic_id") {
-        Ok(id) => parse_uuid(id)?,
-        Err(_) => known_id.ok_or(
-            "it has no \"topic_id\": Kafka before 2.8 or one of its tools wrote it. Copy the ID \
-             from a partition.metadata file of the topic, or remove the znode if the topic has no \
-             logs. Before an import, start the cluster once with Kafka 2.8 or later instead",
-        )?,
-    };
+    let topic_id = string_field(&object, "topic_id").ok();
+    let topic_id = topic_id.map(parse_uuid).transpose()?;
     let read = |name: &str| -> ParseResult<BTreeMap<i32, Vec<BrokerId>>> {
         let Some(value) = object.get(name) else {
             return Ok(BTreeMap::new());
@@ -302,10 +298,6 @@ pub(crate) fn read_topic(
         (index, assignment)
     });
     Ok((topic_id, assignments.collect()))
-}
-
-pub(super) fn lacks_topic_id(data: &[u8]) -> bool {
-    parse_object(data).is_ok_and(|it| string_field(&it, "topic_id").is_err())
 }
 
 /// Encodes `/brokers/topics/T/partitions/P/state`.

@@ -207,7 +207,12 @@ impl TreeReader<'_> {
         let extras = self.cache.get(&extras_path);
         let extras = extras.map(|(data, _)| content::read_topic_extras(data));
         let known_id = with_path(&extras_path, extras.transpose())?;
-        let (topic_id, mut assignments) = with_path(path, content::read_topic(data, known_id))?;
+        let (stored_id, mut assignments) = with_path(path, content::read_topic(data))?;
+        let topic_id = stored_id.or(known_id);
+        let topic_id = with_path(
+            path,
+            topic_id.ok_or_else(|| content::MISSING_TOPIC_ID.to_owned()),
+        )?;
         let record = TopicRecord {
             name: name.into(),
             topic_id,
@@ -221,7 +226,7 @@ impl TreeReader<'_> {
             self.damage.outdated_topics.push(topic_id);
             let keys = assignments.keys().map(|it| (topic_id, PartitionIndex(*it)));
             self.damage.replaced_states.extend(keys);
-        } else if content::lacks_topic_id(data) {
+        } else if stored_id.is_none() {
             self.damage.outdated_topics.push(topic_id);
         }
         for (index, assignment) in assignments {

@@ -149,10 +149,10 @@ fn changed_partitions<'t>(
 ) -> Vec<(PartitionIndex, &'t PartitionRegistration)> {
     let name = topic.name.as_str();
     let stored = cache.get(&paths::topic(name));
-    let stored = stored.and_then(|(data, _)| content::read_topic(data, None).ok());
+    let stored = stored.and_then(|(data, _)| content::read_topic(data).ok());
     let stored = stored.filter(|(id, assignments)| {
         let mut added = (0..).zip(assignments).skip(topic.partitions.len());
-        *id == topic.id
+        *id == Some(topic.id)
             && added.all(|(expected, (index, it))| {
                 *index == expected && assignment_error(&it.replicas).is_none()
             })
