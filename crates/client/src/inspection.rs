@@ -54,6 +54,14 @@ pub struct ElectionConditions {
     pub has_unaccepted_rollback: bool,
 }
 
+/// The records of a broker that no reassignment moves.
+#[derive(Clone, Debug)]
+pub struct KeptRecords {
+    pub set_aside: Vec<ReplicaProblem>,
+    /// The paths of the logs of topics that the metadata lacks.
+    pub unknown_logs: Vec<String>,
+}
+
 impl Cluster {
     /// Collects a report from each broker, including the problems of its replicas of `topics`.
     pub fn inspect<'a>(
@@ -93,6 +101,22 @@ impl Cluster {
             has_unaccepted_rollback: !connection
                 .broker_values(broker.id, metadata::UNACCEPTED_ROLLBACK)?
                 .is_empty(),
+        })
+    }
+
+    /// Returns the records that a broker has outside its replicas of `topics`.
+    pub fn kept_records(
+        &self,
+        broker: &Broker,
+        topics: &[&str],
+    ) -> Result<KeptRecords, ClientError> {
+        let mut connection = self.connect_with_short_timeout(broker, None)?;
+        let mut set_aside = connection.replica_problems(topics)?.unwrap_or_default();
+        set_aside.retain(|it| it.kind == "set_aside");
+        let diagnostics = propagate_connection_error(connection.broker_diagnostics(broker.id))?;
+        Ok(KeptRecords {
+            set_aside,
+            unknown_logs: diagnostics.unwrap_or_default().unknown_logs,
         })
     }
 

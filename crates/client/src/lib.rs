@@ -69,7 +69,7 @@ pub use group::Membership;
 pub use group_admin::{GroupListing, ListedGroup};
 pub use group_description::{GroupMember, GroupState, GroupType};
 pub use health::{FailureTolerance, PartitionHealth};
-pub use inspection::{BrokerReport, BrokerReports, ElectionConditions};
+pub use inspection::{BrokerReport, BrokerReports, ElectionConditions, KeptRecords};
 pub use log_statistics::LogSizes;
 pub use losses::Loss;
 pub use nodes::{LogDirectoryState, RegisteredBroker, StoredReplica};

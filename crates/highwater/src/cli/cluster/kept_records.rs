@@ -24,27 +24,16 @@ pub(super) fn warn_about_kept_records(cluster: &mut Cluster, broker: i32) {
 }
 
 fn describe_kept_records(cluster: &mut Cluster, broker: i32) -> Result<Vec<String>, ClientError> {
-    let (members, topics) = (
-        cluster.registered_brokers()?,
-        cluster.describe_topics(None)?,
-    );
-    let member = members
-        .iter()
-        .map(|it| &it.broker)
-        .filter(|it| it.id == broker);
-    let names = Vec::from_iter(topics.iter().map(|it| it.name.as_str()));
-    let Some(report) = cluster
-        .inspect(member, &names)
-        .remove(&broker)
-        .transpose()?
-    else {
+    let members = cluster.registered_brokers()?;
+    let Some(member) = members.iter().find(|it| it.broker.id == broker) else {
         return Ok(Vec::new());
     };
-    let problems = report.problems?.into_iter().flatten();
-    let set_aside = problems
-        .filter(|it| it.kind == "set_aside")
-        .map(|it| format!("of {}, {}", it.partition, it.description));
-    let unknown = (report.unknown_logs.iter())
+    let topics = cluster.describe_topics(None)?;
+    let names = Vec::from_iter(topics.iter().map(|it| it.name.as_str()));
+    let kept = cluster.kept_records(&member.broker, &names)?;
+    let set_aside =
+        (kept.set_aside.iter()).map(|it| format!("of {}, {}", it.partition, it.description));
+    let unknown = (kept.unknown_logs.iter())
         .map(|path| format!("{path} belongs to a topic that the metadata lacks"));
     Ok(set_aside.chain(unknown).collect())
 }
