@@ -10,9 +10,14 @@ impl Fixture {
     /// Removes Highwater's own files from the first partition of `topic`, and all files of the
     /// segments with the base offsets `lost`. Does nothing if the broker has no replica.
     pub fn leave_log_to_kafka(&self, member: usize, topic: &str, lost: &[i64]) {
+        self.leave_directory_to_kafka(member, &format!("/data/{topic}-0"), lost);
+    }
+
+    /// Like [`Self::leave_log_to_kafka`], for the log in `directory`.
+    pub fn leave_directory_to_kafka(&self, member: usize, directory: &str, lost: &[i64]) {
         let lost = lost.iter().chain(&[i64::MAX]);
         let prefixes = Vec::from_iter(lost.map(|base| format!("{base:020}.")));
-        self.remove_files(member, &format!("/data/{topic}-0"), |name| {
+        self.remove_files(member, directory, |name| {
             name.starts_with("owner.")
                 || name.ends_with(".deleted")
                 || prefixes.iter().any(|it| name.starts_with(it))

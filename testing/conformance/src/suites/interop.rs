@@ -158,18 +158,25 @@ fn run_steps<F>(
 
 impl Fixture<'_> {
     fn produce_records(&mut self, count: usize) -> Result<(), Failure> {
-        let kcat = self.clients.kcat.as_ref().map_err(ToString::to_string)?;
         let lines: String = (self.acked_count..self.acked_count + count)
             .map(|number| format!("{number}\n"))
             .collect();
+        self.produce_lines(lines, &[])?;
+        self.acked_count += count;
+        Ok(())
+    }
+
+    /// Writes a record for each line. `options` are further arguments of kcat.
+    fn produce_lines(&self, lines: String, options: &[&str]) -> Result<(), Failure> {
+        let kcat = self.clients.kcat.as_ref().map_err(ToString::to_string)?;
         kcat.run(&self.cluster.bootstrap())
             .args(["-P", "-t", TOPIC, "-p", "0", "-X", "acks=all"])
             .args(["-X", "message.timeout.ms=30000"])
+            .args(options.iter().copied())
             .stdin(lines)
             .output()
-            .and_then(Output::require_success)?;
-        self.acked_count += count;
-        Ok(())
+            .and_then(Output::require_success)
+            .map(drop)
     }
 
     /// Waits until a consumer reads all written records in order.

@@ -7,7 +7,6 @@ use crate::Failure;
 use crate::clients::Clients;
 use crate::harness::brokers::BrokerKind;
 use crate::harness::cluster::{Cluster, Layout, NewTopic, until};
-use crate::harness::process::Output;
 use crate::report::Outcome;
 
 const SETTINGS: &str = "log.cleaner.backoff.ms=100\nlog.segment.delete.delay.ms=0";
@@ -56,20 +55,9 @@ fn create_topic(fixture: &Fixture<'_>, replicas: &[i32], policy: &str) -> Result
     fixture.cluster.admin().create_topic(&topic)
 }
 
-fn produce(fixture: &Fixture<'_>, line: &str, options: &[&str]) -> Result<(), Failure> {
-    let kcat = fixture.clients.kcat.as_ref().map_err(ToString::to_string)?;
-    (kcat.run(&fixture.cluster.bootstrap()))
-        .args(["-P", "-t", TOPIC, "-p", "0", "-X", "acks=all"])
-        .args(options.iter().copied())
-        .stdin(format!("{line}\n"))
-        .output()
-        .and_then(Output::require_success)
-        .map(drop)
-}
-
 fn lose_marker(fixture: &mut Fixture<'_>) -> Result<(), Failure> {
     create_topic(fixture, &[0, 1], "delete")?;
-    produce(fixture, "0", &["-X", "transactional.id=writer"])?;
+    fixture.produce_lines("0\n".to_owned(), &["-X", "transactional.id=writer"])?;
     fixture.acked_count = 1;
     fixture.verify_records()?;
     for _ in 0..2 {
@@ -106,7 +94,7 @@ fn copy_to_kafka(fixture: &mut Fixture<'_>) -> Result<(), Failure> {
 fn copy_and_crash(fixture: &mut Fixture<'_>) -> Result<(), Failure> {
     create_topic(fixture, &[1, 2], "compact")?;
     for line in ["a:0", "b:x", "c:1", "b:y", "b:2", "d:3"] {
-        produce(fixture, line, &["-K:"])?;
+        fixture.produce_lines(format!("{line}\n"), &["-K:"])?;
     }
     fixture.acked_count = 4;
     until(TIMEOUT, "both replicas are compacted", || {

@@ -68,12 +68,7 @@ fn partial_copy_of_kafka_is_kept_if_original_is_compacted() {
     let (mut fixture, _) = slow_move("");
     fixture.stop_node(0);
     let disk = fixture.disk(0);
-    let removed = ["owner.", ".deleted", ".txnindex", &format!("{:020}.", 1)];
-    for file in disk.files_below(Path::new("/disk1/moved-0")) {
-        if removed.iter().any(|it| file.contains(it)) {
-            disk.remove_file(Path::new(&file)).expect("it exists");
-        }
-    }
+    fixture.leave_directory_to_kafka(0, "/disk1/moved-0", &[1]);
     for (path, content) in [
         ("/disk1/moved-0/compacted.0", ""),
         (
