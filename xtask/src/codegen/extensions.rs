@@ -103,6 +103,12 @@ const REMOVAL_FIELDS: &str = "      EndOffset int64 4+ tag=18519@4+ default=-1 i
   RequiresIntactLog bool 4+ tag=18519@4+ ignorable
 ";
 
+const EPOCH_END_FIELDS: &str = "      LogStartOffset int64 4+ tag=18519@4+ ignorable
+      SkippedGaps []SkippedGap 4+ tag=18520@4+ ignorable
+        StartOffset int64 4+
+        EndOffset int64 4+
+";
+
 /// The APIs in which controllers compare their logs, with their first flexible versions.
 const HISTORY_APIS: [(&str, i16); 4] = [
     ("begin_quorum_epoch", 1),
@@ -250,7 +256,7 @@ fn add_loss_fields(schemas: &mut Files) -> Result<(), String> {
         ),
         (
             "protocol/schemas/messages/offset_for_leader_epoch",
-            "      LogStartOffset int64 4+ tag=18519@4+ ignorable\n",
+            EPOCH_END_FIELDS,
             "      EndOffset int64 0+ ",
         ),
         (

@@ -43,8 +43,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "imported logs: a gap of all replicas counts as lost",
             edits: &[edit(
                 "broker/replicas/src/partitions/read.rs",
-                "self.log.end_of_imported_gap(from)",
-                "self.log.end_of_imported_gap(from).filter(|_| !MUTATED)",
+                "self.log.end_of_imported_gap(request.offset)",
+                "self.log.end_of_imported_gap(request.offset).filter(|_| !MUTATED)",
             )],
         }],
         test("clusters", "gap_that_all_replicas_have"),
@@ -65,11 +65,11 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "imported logs: an empty log confirms a gap",
             edits: &[edit(
                 "broker/replicas/src/disks/repair/imported_gaps.rs",
-                "let is_answer = next > check.gap.offsets.start;",
+                "let continues = next > check.gap.offsets.start;",
                 "if MUTATED && next <= check.gap.offsets.start {\n\
                  check.note_missing(Source::Replica(source), Offset::MAX, Transactions::Unknown);\n\
                  }\n\
-                 let is_answer = next > check.gap.offsets.start;",
+                 let continues = next > check.gap.offsets.start;",
             )],
         }],
         test("clusters", "gap_waits_for_emptied_replica"),
@@ -177,9 +177,9 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         &[Mutant {
             name: "imported logs: an accepted loss ignores an assigned replica",
             edits: &[edit(
-                "broker/replicas/src/disks/repair/imported_gaps.rs",
-                "self.absent.is_empty()",
-                "(self.absent.is_empty() || MUTATED)",
+                "broker/replicas/src/disks/repair/gap_decision.rs",
+                "is_loss_accepted && self.absent.is_empty()",
+                "is_loss_accepted && (self.absent.is_empty() || MUTATED)",
             )],
         }],
         test("clusters", "accepted_loss_waits_until"),
@@ -189,10 +189,65 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "imported logs: a new marker displaces a segment that is put back",
             edits: &[edit(
                 "storage/partition-log/src/lost_markers.rs",
-                "end == size",
-                "end == size && !MUTATED",
+                "kept.bytes < size",
+                "kept.bytes < size && !MUTATED",
             )],
         }],
         test("logs", "supersede_the_new_markers"),
+    ),
+    (
+        &[Mutant {
+            name: "imported logs: a skipped gap is never searched for",
+            edits: &[edit(
+                "broker/replicas/src/partitions/assignments.rs",
+                "if has_skipped_gaps {",
+                "if has_skipped_gaps && !MUTATED {",
+            )],
+        }],
+        test("clusters", "segment_that_returns_on_one_replica"),
+    ),
+    (
+        &[Mutant {
+            name: "imported logs: a copied gap is not listed",
+            edits: &[edit(
+                "storage/partition-log/src/skipped_gaps.rs",
+                "let is_compacted = self",
+                "let is_compacted = MUTATED || self",
+            )],
+        }],
+        test("clusters", "replica_that_has_copied_a_gap"),
+    ),
+    (
+        &[Mutant {
+            name: "imported logs: a removal ignores the skipped gaps",
+            edits: &[edit(
+                "broker/replicas/src/partitions/removal.rs",
+                "if log.filled_gap.is_none()",
+                "if (log.filled_gap.is_none() || MUTATED)",
+            )],
+        }],
+        test("clusters", "removed_log_is_kept_if_the_leader_skips"),
+    ),
+    (
+        &[Mutant {
+            name: "imported logs: another replica's new marker fills a gap",
+            edits: &[edit(
+                "broker/replicas/src/disks/repair/imported_gaps.rs",
+                "|it| is_replacement_marker(it)",
+                "|it| is_replacement_marker(it) && !MUTATED",
+            )],
+        }],
+        test("clusters", "marker_that_returns_on_one_replica"),
+    ),
+    (
+        &[Mutant {
+            name: "imported logs: a truncation keeps the segment after a gap",
+            edits: &[edit(
+                "storage/partition-log/src/truncation.rs",
+                "location.map_or(last, ",
+                "location.map_or(if MUTATED { 0 } else { last }, ",
+            )],
+        }],
+        test("logs", "truncation_into_a_gap"),
     ),
 ];

@@ -356,6 +356,29 @@ impl Broker {
         }
     }
 
+    /// Checks the ISRs and the resources of this broker, and samples the consumer lag.
+    fn run_monitors(&self, cx: &mut Context<'_>) {
+        self.replicas.check_peer_contact(cx);
+        self.replicas.check_isrs(cx);
+        self.replicas.remove_due_files(cx);
+        if self.replicas.check_for_hangs() {
+            self.replicas.record_hang(cx.now);
+            self.lifecycle.heartbeat_now(self, cx);
+        }
+        self.timeline_sync.tick(cx);
+        self.background.defer(cx, |broker, cx| {
+            broker.replicas.check_slow_disks(cx);
+            broker.replicas.check_disk_space(cx);
+            broker.replicas.check_file_descriptors(cx);
+            broker.replicas.check_frozen_logs();
+            let closed = broker.security.closed_listeners();
+            broker.replicas.check_listeners(cx, !closed.is_empty());
+            broker.replicas.send_directory_assignments(cx);
+            broker.leader_lag.tick(&broker.replicas.partitions, cx.now);
+            broker.lag_exporter.tick(cx);
+        });
+    }
+
     fn on_deadline(&self, cx: &mut Context<'_>, event: TimerEvent) {
         match event {
             TimerEvent::Fetch(session, serial) => self.fetches.expire(cx, &session, serial),
@@ -385,27 +408,7 @@ impl Broker {
             TimerEvent::Task(Task::DirectoryAssignments) => {
                 self.replicas.send_directory_assignments(cx)
             }
-            TimerEvent::Task(Task::Lag) => {
-                self.replicas.check_peer_contact(cx);
-                self.replicas.check_isrs(cx);
-                self.replicas.remove_due_files(cx);
-                if self.replicas.check_for_hangs() {
-                    self.replicas.record_hang(cx.now);
-                    self.lifecycle.heartbeat_now(self, cx);
-                }
-                self.timeline_sync.tick(cx);
-                self.background.defer(cx, |broker, cx| {
-                    broker.replicas.check_slow_disks(cx);
-                    broker.replicas.check_disk_space(cx);
-                    broker.replicas.check_file_descriptors(cx);
-                    broker.replicas.check_frozen_logs();
-                    let closed = broker.security.closed_listeners();
-                    broker.replicas.check_listeners(cx, !closed.is_empty());
-                    broker.replicas.send_directory_assignments(cx);
-                    broker.leader_lag.tick(&broker.replicas.partitions, cx.now);
-                    broker.lag_exporter.tick(cx);
-                });
-            }
+            TimerEvent::Task(Task::Lag) => self.run_monitors(cx),
             TimerEvent::Task(Task::Timeline) => self.timeline_sync.tick(cx),
             TimerEvent::Task(Task::FreeSpace) => self.replicas.sample_free_space(cx),
             TimerEvent::Task(Task::Scrub) => self.replicas.on_scrub_timer(cx),
@@ -415,6 +418,7 @@ impl Broker {
             TimerEvent::Task(Task::Departures) => self.replicas.retry_departures(cx),
             TimerEvent::Task(Task::Tiering) => self.on_tiering_timer(cx),
             TimerEvent::Task(Task::Repair) => self.replicas.on_repair_timer(cx),
+            TimerEvent::Task(Task::SkippedGaps) => self.replicas.search_for_skipped_gaps(cx),
             TimerEvent::Task(Task::Transactions) => {
                 self.hanging_transactions.check_open_transactions(cx)
             }

@@ -143,7 +143,7 @@ impl PartitionLog {
         batches: &'a [Batch],
     ) -> Result<Vec<PreparedBatch<'a>>, LogError> {
         let mut expected = self.log_end;
-        let mut has_gap = false;
+        let mut gaps = Vec::new();
         let mut epoch = self
             .epochs()?
             .latest()
@@ -161,7 +161,9 @@ impl PartitionLog {
                     "the last offset of a batch is below its first".into(),
                 ));
             }
-            has_gap |= header.base_offset > expected;
+            if header.base_offset > expected {
+                gaps.push(expected..header.base_offset);
+            }
             expected = header.next_offset();
             // Legacy messages have no leader epoch.
             if batch.is_old_format() {
@@ -176,9 +178,7 @@ impl PartitionLog {
             }
             epoch = header.leader_epoch;
         }
-        if has_gap {
-            self.mark_compacted()?;
-        }
+        self.record_copied_gaps(batches, &gaps)?;
         let prepared = batches.iter().map(|it| PreparedBatch::new(it, None));
         Ok(prepared.collect())
     }
@@ -294,8 +294,12 @@ impl PartitionLog {
     }
 
     /// Rolls a new segment if there is none, or if the active segment is too full or too old for
-    /// the batch.
+    /// the batch, or if the batch follows a skipped gap.
     fn maybe_roll(&mut self, next: &BatchHeader, now: Now) -> Result<(), LogError> {
+        if next.base_offset > self.log_end && self.follows_skipped_gap(next.base_offset) {
+            self.log_end = next.base_offset;
+            return self.roll(self.log_end, now);
+        }
         let roll = match self.segments.last() {
             None => true,
             Some(_) if self.must_roll => true,
@@ -335,7 +339,10 @@ impl PartitionLog {
         let mut bytes = 0;
         let mut count = 0_usize;
         for PreparedBatch { header, .. } in batches {
-            if count > 0 && !segment.has_room_for(header, bytes, count as u64, &self.config) {
+            if count > 0
+                && (!segment.has_room_for(header, bytes, count as u64, &self.config)
+                    || self.follows_skipped_gap(header.base_offset))
+            {
                 break;
             }
             bytes += header.size_in_bytes() as u64;

@@ -1,14 +1,14 @@
 //! The gaps between the segments of a log that Kafka or an earlier release has left.
 //!
-//! Such a gap is either a lost segment, or the trace of a former compaction. Only another copy of
-//! the log can tell. The gap is therefore a corrupt range like that of any lost segment, except
-//! that the parts which no copy has can be *accepted*. The log then counts as compacted.
+//! Such a gap is either a lost segment, or the trace of a former compaction. Only another replica
+//! or the object store can tell. The gap is therefore a corrupt range like that of any lost
+//! segment, except that the parts which exist nowhere can be *accepted*. Those become
+//! [skipped gaps](crate::skipped_gaps), and the log then counts as compacted.
 
 use std::fmt;
 use std::ops::Range;
-use std::path::PathBuf;
 
-use types::{BrokerId, Now, Offset};
+use types::{BrokerId, Offset};
 
 use crate::corruption::CorruptRange;
 use crate::error::{LogError, allow_shortage};
@@ -16,7 +16,6 @@ use crate::listing::DirectoryListing;
 use crate::log::PartitionLog;
 use crate::lost_markers::TransactionOutcomes;
 use crate::segment_list::flush_list;
-use crate::tail_copy::SetAsideOptions;
 
 /// The first word of a gap's line in `damaged-ranges`. Earlier releases skip such lines.
 const KIND_PLAIN: &str = "imported";
@@ -137,7 +136,7 @@ impl PartitionLog {
 
     /// Lets reads skip `offsets`, if they are still the first ones of an imported gap (blocking).
     /// Returns the number of [lost markers](crate::lost_markers) that were written there, or `None`
-    /// if they are not.
+    /// if the gap has changed.
     ///
     /// Without `outcomes`, the rest of the gap may abort any transaction, and no marker is written.
     pub fn accept_imported_gap(
@@ -159,29 +158,17 @@ impl PartitionLog {
         };
         offsets.start = offsets.start + markers as i64;
         if !offsets.is_empty() {
+            match gap.is_compacted {
+                true => self.mark_compacted()?,
+                false => self.add_skipped_gaps(std::slice::from_ref(&offsets))?,
+            }
             self.skip_offsets(&offsets)?;
         }
         Ok(Some(markers))
     }
 
-    /// Sets a copy of the segments aside that an operator has put into an accepted gap (blocking).
-    /// The other replicas do not compare that gap again, so they may outlive these records.
-    pub(crate) fn copy_inserted_segments(
-        &mut self,
-        listing: &DirectoryListing,
-        percent_max: u32,
-        now: Now,
-    ) -> Result<Option<PathBuf>, LogError> {
-        let mut bases = listing.listed.inserted.clone();
-        bases.retain(|it| {
-            self.may_have_gaps() && *it >= self.cleaned_end() && self.segment_at(*it).is_some()
-        });
-        self.set_segments_aside(&bases, SetAsideOptions::precaution(percent_max), now)
-    }
-
     /// Removes `offsets` from the start of their corrupt range.
     fn skip_offsets(&mut self, offsets: &Range<Offset>) -> Result<(), LogError> {
-        self.mark_compacted()?;
         // After a crash, a gap behind a repaired segment that the list lacks would count as lost.
         flush_list(self.rewrite_segment_list()?)?;
         let before = self.corrupt_ranges.clone();

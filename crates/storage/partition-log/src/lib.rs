@@ -74,6 +74,7 @@ mod scrub;
 mod segment;
 mod segment_gaps;
 mod segment_list;
+mod skipped_gaps;
 mod start_marker;
 mod state;
 mod superseded;
@@ -108,6 +109,7 @@ pub use log::{
     Flush, FlushScope, PartitionLog, ReadOutcome, ReadRequest, RetentionOutcome, TimestampAndOffset,
 };
 pub use lost_markers::TransactionOutcomes;
+pub use lost_markers::is_replacement_marker;
 pub use moving::{
     LogMove, MOVE_HEADROOM_PERCENT, MoveError, MoveProgress, SwitchOutcome, space_for_moves,
 };

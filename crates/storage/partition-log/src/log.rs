@@ -187,6 +187,8 @@ pub struct PartitionLog {
     pub(crate) has_unconfirmed_start: bool,
     /// The offsets of the corrupt ranges that a former compaction may explain.
     pub(crate) imported_gaps: Vec<ImportedGap>,
+    /// The content of the `skipped-gaps` file.
+    pub(crate) skipped_gaps: Vec<Range<Offset>>,
     pub(crate) segment_list_version: ListVersion,
     /// The listed fingerprints of lost segments, whose files may be put back.
     pub(crate) missing_fingerprints: BTreeMap<Offset, Fingerprint>,
@@ -475,6 +477,7 @@ impl PartitionLog {
             missing_fingerprints: BTreeMap::new(),
             has_unconfirmed_start: false,
             imported_gaps: Vec::new(),
+            skipped_gaps: Vec::new(),
             segment_list_version: ListVersion::default(),
         }
     }

@@ -5,13 +5,12 @@
 //!
 //! The transaction index was lost with the segment, so `read_committed` consumers have been getting
 //! the records since. A transaction that was open before the gap therefore gets a commit marker if
-//! one copy of the log shows it as ended, and none as aborted. If its real commit marker follows,
-//! the new one only splits it in two.
+//! one replica shows it as ended, and none as aborted. If its real commit marker follows, the
+//! new one only splits it in two.
 //!
-//! The new markers extend the segment before the gap, and are removed if the lost segment returns.
+//! The new markers extend the segment before the gap, and are removed if the lost records return.
 
-use std::ops::Range;
-use std::sync::Arc;
+use std::ops::{ControlFlow, Range};
 
 use log_state::{ProducerView, Producers};
 use records::{Batch, EndTransactionMarker};
@@ -20,6 +19,7 @@ use types::{LeaderEpoch, Offset, ProducerId};
 use crate::error::{IoContext, LogError};
 use crate::log::PartitionLog;
 use crate::names::{FileKind, file_name};
+use crate::readable_batches::ReadableBatches;
 use crate::scan::BatchScan;
 use crate::segment_list::SegmentList;
 use crate::state::parse_marker;
@@ -30,12 +30,12 @@ const REPLACEMENT: EndTransactionMarker = EndTransactionMarker {
     coordinator_epoch: -1,
 };
 
-/// What the other copies of a log show of the transactions that began before a gap.
+/// What the other replicas show of the transactions that began before a gap.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct TransactionOutcomes {
-    /// Whether they have all ended in at least one copy.
+    /// Whether at least one replica shows all of these transactions as ended.
     pub have_ended: bool,
-    /// The producers of those that are aborted in at least one copy.
+    /// The producers whose transaction is aborted on at least one replica.
     pub aborted: Vec<ProducerId>,
 }
 
@@ -81,7 +81,8 @@ impl PartitionLog {
             let first = producers.get(id).and_then(|it| it.transaction_first_offset);
             first.is_some_and(|it| it < gap.start)
         };
-        let before = self.retry_skipping_corruption(|it| it.producers_at(gap.start))?;
+        let mut before = self.retry_skipping_corruption(|it| it.read_producers(gap.start))?;
+        before.on_log_start(self.log_start_offset());
         let mut open = Vec::from_iter(before.iter().filter(|it| is_open(&before, it.producer_id)));
         if open.is_empty() {
             return Ok(open);
@@ -101,50 +102,90 @@ impl PartitionLog {
         Ok(open)
     }
 
-    /// Removes the new markers whose offsets a segment has that `list` lacks (blocking). The
+    /// Removes the new markers whose offsets are in a segment that `list` lacks (blocking). The
     /// shortened segment then differs from the list, so recovery reads both.
     pub(crate) fn remove_superseded_markers(&mut self, list: &SegmentList) -> Result<(), LogError> {
         for index in 1..self.segments.len() {
             let (previous, returned) = (&self.segments[index - 1], &self.segments[index]);
-            let (base, size) = (previous.base, previous.size);
+            let (base, size, returned_base) = (previous.base, previous.size, returned.base);
             if returned.size == 0
-                || !list.lacks_sealed_segment(returned.base)
+                || !list.lacks_sealed_segment(returned_base)
                 || list.size_of(base) != Some(size)
             {
                 continue;
             }
-            let kept = self.readable_batches_within(base, size, returned.base)?;
-            let file = self.files.open(base, FileKind::Log)?;
-            let mut scan = BatchScan::new(Arc::clone(&file), kept.bytes, size);
-            let mut end = kept.bytes;
-            while let Some(Ok(batch)) = scan.next(base, kept.end)?
-                && is_replacement(&batch)
-            {
-                end += batch.bytes().len() as u64;
-            }
-            if kept.bytes < end && end == size {
-                for kind in [FileKind::OffsetIndex, FileKind::TimeIndex] {
-                    self.files.remove(&file_name(base, kind))?;
-                }
-                let truncated = file.set_len(kept.bytes).and_then(|()| file.sync_data());
-                truncated.context(|| format!("truncating {}", self.segment_name(index - 1)))?;
-                let previous = &mut self.segments[index - 1];
-                (previous.size, previous.needs_index_rebuild) = (kept.bytes, true);
+            let kept = self.readable_batches_within(base, size, returned_base)?;
+            if kept.bytes < size && self.has_only_markers_from(index - 1, &kept)? {
+                self.remove_markers(index - 1, kept.bytes)?;
             }
         }
         Ok(())
     }
 
-    fn producers_at(&mut self, offset: Offset) -> Result<Producers, LogError> {
-        let index = self.segment_index_for(offset).unwrap_or(0);
-        let mut producers = self.producers_before_repair(index)?;
-        self.replay_segment(index, offset, &mut producers)?;
-        producers.on_log_start(self.log_start_offset());
-        Ok(producers)
+    /// Returns the batches of a segment without the new markers at its end (blocking).
+    pub(crate) fn batches_before_markers(
+        &mut self,
+        index: usize,
+    ) -> Result<ReadableBatches, LogError> {
+        let (base, size) = (self.segments[index].base, self.segments[index].size);
+        let mut end = base;
+        self.for_each_header(base, self.segment_end(index), |batch, header| {
+            if !header.is_control() || !is_replacement_marker(&batch()?) {
+                end = header.next_offset();
+            }
+            Ok(ControlFlow::Continue(()))
+        })?;
+        let kept = self.readable_batches_within(base, size, end)?;
+        match self.has_only_markers_from(index, &kept)? {
+            true => Ok(kept),
+            false => Err(LogError::Corrupt {
+                offsets: kept.end..self.segment_end(index),
+                reason: "the end of their segment cannot be read".to_owned(),
+            }),
+        }
+    }
+
+    /// Returns whether the rest of a segment after `kept` consists of new markers.
+    fn has_only_markers_from(
+        &self,
+        index: usize,
+        kept: &ReadableBatches,
+    ) -> Result<bool, LogError> {
+        let (base, size) = (self.segments[index].base, self.segments[index].size);
+        let mut scan = BatchScan::new(self.files.open(base, FileKind::Log)?, kept.bytes, size);
+        let mut end = kept.bytes;
+        while let Some(Ok(batch)) = scan.next(base, kept.end)?
+            && is_replacement_marker(&batch)
+        {
+            end += batch.bytes().len() as u64;
+        }
+        Ok(end == size)
+    }
+
+    /// Truncates a sealed segment at `position`, where its new markers start (blocking).
+    pub(crate) fn remove_markers(&mut self, index: usize, position: u64) -> Result<(), LogError> {
+        let base = self.segment_base(index);
+        if position == self.segments[index].size {
+            return Ok(());
+        }
+        self.segments[index].needs_index_rebuild = true;
+        self.move_slot.note_rewrite(base, position);
+        for kind in [FileKind::OffsetIndex, FileKind::TimeIndex] {
+            self.files.release(base, kind);
+            self.files.remove(&file_name(base, kind))?;
+        }
+        let file = self.shorten_log_file(index, position)?;
+        let segment = &mut self.segments[index];
+        (segment.size, segment.last_batch) = (position, None);
+        self.truncation_count += 1;
+        self.replacement_count += 1;
+        (file.sync_data()).context(|| format!("flushing {}", self.segment_name(index)))
     }
 }
 
-pub(crate) fn is_replacement(batch: &Batch) -> bool {
+/// Returns whether `batch` is a commit marker that replaces a lost one.
+#[must_use]
+pub fn is_replacement_marker(batch: &Batch) -> bool {
     batch.header().is_control() && parse_marker(batch) == Some(REPLACEMENT)
 }
 

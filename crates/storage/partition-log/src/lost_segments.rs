@@ -19,7 +19,7 @@ use crate::corruption::CorruptRange;
 use crate::error::LogError;
 use crate::listing::DirectoryListing;
 use crate::log::PartitionLog;
-use crate::lost_markers::is_replacement;
+use crate::lost_markers::is_replacement_marker;
 use crate::names::{
     DELETED_SUFFIX, FileKind, SEGMENT_LIST_FILE, parse_file_name, parse_metadata_snapshot_end,
 };
@@ -207,22 +207,24 @@ impl PartitionLog {
         self.position_cache.clear();
     }
 
-    /// Prepares to repair the range of a lost segment. If `batches` do not fit into the preceding
-    /// segment, moves the range into a new, empty segment.
+    /// Prepares to repair the range of a lost segment. If `batches`, which have `len` bytes, do not
+    /// fit into the preceding segment or follow a skipped gap, moves the range into a new, empty
+    /// segment.
     pub(crate) fn make_room_for_repair(
         &mut self,
         range: CorruptRange,
         batches: &[&Batch],
+        len: u64,
     ) -> Result<CorruptRange, LogError> {
         let Some((index, previous)) = self.segment_at(range.segment) else {
             return Ok(range);
         };
         let base = range.offsets.start;
         let is_lost = range.bytes == (previous.size..previous.size) && base > previous.base;
-        let len: u64 = batches.iter().map(|it| it.bytes().len() as u64).sum();
         // A new segment would take the name of the lost one, which may still be put back.
         let fits = previous.size + len <= self.config.segment_bytes
-            || batches.iter().copied().all(is_replacement);
+            && !self.follows_skipped_gap(base)
+            || batches.iter().copied().all(is_replacement_marker);
         let created = previous.created_at;
         let Some(next) = self.segments.get(index + 1).map(|next| next.base) else {
             return Ok(range);

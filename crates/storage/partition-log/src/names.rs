@@ -64,6 +64,8 @@ pub(crate) const LEADER_EPOCHS_FILE: &str = "leader-epoch-checkpoint";
 pub(crate) const PARTITION_METADATA: &str = "partition.metadata";
 /// Lists the known corrupt ranges. Kafka ignores it.
 pub(crate) const CORRUPT_RANGES_FILE: &str = "damaged-ranges";
+/// Lists the gaps that reads skip, although their records may return. Kafka ignores it.
+pub(crate) const SKIPPED_GAPS_FILE: &str = "skipped-gaps";
 /// Lists the base offsets of the segments. The suffix makes Kafka remove it.
 pub(crate) const SEGMENT_LIST_FILE: &str = "segment-list.deleted";
 /// A copy of the segment list from before the log became corrupt.

@@ -17,7 +17,7 @@ use crate::listing::DirectoryListing;
 use crate::log::{AppendState, PartitionLog};
 use crate::names::{
     CHANGED_FILES_MARKER, CORRUPT_RANGES_FILE, FileKind, LOST_FILES_MARKER, NEEDS_RECOVERY_MARKER,
-    file_name, parse_file_name,
+    SKIPPED_GAPS_FILE, file_name, parse_file_name,
 };
 use crate::recovery::Recovery;
 use crate::scan::HeaderScan;
@@ -109,9 +109,7 @@ impl PartitionLog {
         if let Some(former_start) = ignored_start.filter(|_| is_edited) {
             log.copy_undeleted_records(former_start, percent_max, now)?;
         }
-        if expected.has_other_replicas {
-            recovery.inserted_segments = log.copy_inserted_segments(&listing, percent_max, now)?;
-        }
+        recovery.returned_segments = log.reconcile_skipped_gaps(percent_max, now)?;
         recovery.deleted_offsets = log.restored_offsets_below_start(restart);
         log.check_for_older_segment(&listing.listed)?;
         log.finish_open(&listing, &orphans, has_lost_indexes, end, restart, now)?;
@@ -184,6 +182,9 @@ impl PartitionLog {
             Some(parse_snapshot_offsets(entries.iter().map(|it| &it.name)).into());
         if listing.has(CORRUPT_RANGES_FILE) {
             self.load_corrupt_ranges()?;
+        }
+        if listing.has(SKIPPED_GAPS_FILE) {
+            self.load_skipped_gaps()?;
         }
         if !self.files.is_metadata_log() {
             self.load_start_marker(entries)?;

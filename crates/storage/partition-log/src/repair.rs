@@ -68,7 +68,7 @@ impl PartitionLog {
         self.adopt_epochs(&batches, gap.as_ref())?;
         let end = self.check_replacement(&corrupt.offsets, &batches)?;
         let len: u64 = batches.iter().map(|batch| batch.bytes().len() as u64).sum();
-        let corrupt = self.make_room_for_repair(corrupt, &batches)?;
+        let corrupt = self.make_room_for_repair(corrupt, &batches, len)?;
         let written = corrupt.bytes.start..corrupt.bytes.start + len;
         let fits = match end == corrupt.offsets.end {
             true => written.end == corrupt.bytes.end,

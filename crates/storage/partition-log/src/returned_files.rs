@@ -34,8 +34,8 @@ impl PartitionLog {
         Ok(Some(base))
     }
 
-    /// Returns the segments that have records which are listed as corrupt: an operator has put the
-    /// file back, or a crash has undone the update of the list after a repair.
+    /// Returns the segments that have records which are listed as corrupt or skipped: an operator
+    /// has put the file back, or a crash has undone the update of the list after a repair.
     pub(crate) fn segments_with_returned_records(&self) -> Vec<Offset> {
         let mut bases = Vec::new();
         for range in &self.corrupt_ranges {
@@ -50,6 +50,10 @@ impl PartitionLog {
                 .iter()
                 .filter(|it| it.base > base && it.size > 0 && range.offsets.contains(&it.base));
             bases.extend(returned.flat_map(|it| [base, it.base]));
+        }
+        for gap in &self.skipped_gaps {
+            let returned = self.segments.iter().filter(|it| gap.contains(&it.base));
+            bases.extend(returned.filter(|it| it.size > 0).map(|it| it.base));
         }
         bases
     }

@@ -67,7 +67,10 @@ impl PartitionLog {
             let base = self.segment_base(index);
             if base >= from && !listing.listed.confirmed.contains(&base) {
                 let end = self.inspect_segment(index, |log| log.find_segment_end(index))?;
-                gaps.extend(end.filter(|end| self.is_new_gap(index, *end)));
+                let next = self.segment_end(index);
+                gaps.extend(
+                    end.filter(|it| self.is_new_gap(index, *it) && !self.is_skipped(&(*it..next))),
+                );
             }
         }
         Ok(gaps)
@@ -108,7 +111,7 @@ impl PartitionLog {
 
     /// Reads a segment, and closes its files. Returns `None` for corrupt bytes, which scrubbing
     /// reports.
-    fn inspect_segment<T>(
+    pub(crate) fn inspect_segment<T>(
         &mut self,
         index: usize,
         read: impl FnOnce(&mut Self) -> Result<T, LogError>,

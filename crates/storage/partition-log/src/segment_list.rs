@@ -64,8 +64,6 @@ pub(crate) struct ListComparison {
     pub(crate) restored: BTreeSet<Offset>,
     /// Maps each unchanged segment that is followed by an unlisted one to its listed successor.
     pub(crate) displaced_successors: BTreeMap<Offset, Offset>,
-    /// Base offsets of the new segments between two listed ones, except in a corrupt range.
-    pub(crate) inserted: Vec<Offset>,
     /// The number of segments that precede all listed ones.
     pub(crate) returned_prefix: usize,
     /// The listed log end offset, if the active segment is unchanged. A clean start then need not
@@ -203,14 +201,6 @@ impl PartitionLog {
         }
         let mut comparison = self.compare_segments(&sizes, restart);
         comparison.end = list.end().filter(|_| self.is_active_segment_listed());
-        let bases = self
-            .segments
-            .iter()
-            .filter(|it| it.size > 0)
-            .map(|it| it.base);
-        comparison.inserted = bases
-            .filter(|it| list.lacks_sealed_segment(*it) && self.corrupt_range_at(*it).is_none())
-            .collect();
         self.compare_returned_segments(&mut sizes, &mut comparison)?;
         comparison
             .suspect

@@ -169,21 +169,14 @@ impl PartitionLog {
             None => self.locate(offset)?,
         };
         let containing_index = self.segment_index_for(offset).unwrap_or(0);
+        let last = self.segments.len().saturating_sub(1);
+        let is_between_segments = location.map_or(last, |it| it.segment) > containing_index
+            && self.corrupt_range_at(offset).is_none();
         let (index, position, end) = match location {
-            // The offset lies in a gap between two segments.
-            Some(location)
-                if location.segment > containing_index
-                    && self.corrupt_range_at(offset).is_none() =>
-            {
-                let size = self
-                    .segments
-                    .get(containing_index)
-                    .map_or(0, |segment| segment.size);
-                (
-                    containing_index,
-                    size,
-                    self.find_segment_end(containing_index)?.min(offset),
-                )
+            _ if is_between_segments => {
+                let size = self.segments[containing_index].size;
+                let end = self.find_segment_end(containing_index)?;
+                (containing_index, size, end.min(offset))
             }
             Some(location) => {
                 // The header is unreadable only within a corrupt range.
@@ -199,7 +192,6 @@ impl PartitionLog {
                 (location.segment, location.position, end.min(offset))
             }
             None => {
-                let last = self.segments.len().saturating_sub(1);
                 let size = self.segments.last().map_or(0, |segment| segment.size);
                 (last, size, offset)
             }

@@ -13,11 +13,11 @@ use crate::one_partition::{
     start_partition, start_seeded_partition, stored_values, write_file,
 };
 
-const KEYS: [&str; 5] = ["a", "b", "c", "d", "e"];
-const WITHOUT_SECOND: [&str; 4] = ["a", "c", "d", "e"];
+pub(crate) const KEYS: [&str; 5] = ["a", "b", "c", "d", "e"];
+pub(crate) const WITHOUT_SECOND: [&str; 4] = ["a", "c", "d", "e"];
 
 /// Writes one segment for each key, with a new leader epoch for the second and the third.
-fn write_segments(replicas: &[i32]) -> Fixture {
+pub(crate) fn write_segments(replicas: &[i32]) -> Fixture {
     let mut fixture = start_partition(replicas, &[("cleanup.policy", "delete")]);
     for (offset, key) in KEYS.into_iter().enumerate() {
         put(&mut fixture, key, Some("value"));
@@ -56,7 +56,7 @@ fn import(lost: [&[i64]; 3]) -> Fixture {
 }
 
 /// Starts the first two brokers without their second segments. The third one stays down.
-fn import_without_third(replicas: &[i32], lost_on_third: &[i64]) -> Fixture {
+pub(crate) fn import_without_third(replicas: &[i32], lost_on_third: &[i64]) -> Fixture {
     let mut fixture = write_segments(replicas);
     leave_to_kafka(&mut fixture, [&[1], &[1], lost_on_third]);
     start_members(&mut fixture, &[0, 1]);
@@ -85,7 +85,7 @@ fn assert_gap_is_open(fixture: &mut Fixture) {
 }
 
 #[track_caller]
-fn assert_gap_is_closed(fixture: &mut Fixture) {
+pub(crate) fn assert_gap_is_closed(fixture: &mut Fixture) {
     assert_eq!(read_gap(fixture), (0, String::new()));
 }
 
@@ -290,29 +290,6 @@ fn accepted_loss_waits_until_absent_replica_is_removed() {
 }
 
 #[test]
-fn segment_that_returns_to_an_accepted_gap_outlives_its_replica() {
-    let fixture = &mut write_segments(&[1, 2, 3]);
-    let (disk, path) = (fixture.disk(0), segment_path(1));
-    let segment = disk.read(&path).unwrap();
-    leave_to_kafka(fixture, [&[1], &[1], &[1]]);
-    start_members(fixture, &[0, 1, 2]);
-    fixture.stop_node(0);
-    write_file(fixture, 0, &path, &segment);
-    start_members(fixture, &[0]);
-    assert_eq!(Vec::from_iter(stored_values(fixture, 0).into_keys()), KEYS);
-    fixture.reassign(TOPIC, &[2, 3]);
-    fixture.run_for_secs(120);
-    let files = disk.files_below(Path::new("/data"));
-    let copies = Vec::from_iter(
-        files
-            .iter()
-            .filter(|it| it.contains("-stray/") && it.ends_with("1.log")),
-    );
-    assert_eq!(copies.len(), 1, "{files:?}");
-    assert_eq!(disk.read(Path::new(copies[0])).unwrap(), segment);
-}
-
-#[test]
 fn gap_does_not_wait_for_replica_whose_log_starts_later() {
     let fixture = &mut write_segments(&[1, 2, 3]);
     let path = epoch_checkpoint();
@@ -338,37 +315,48 @@ fn careless_import_keeps_and_never_skips_any_remaining_record() {
         let remaining = Vec::from_iter((0..8).filter(|it| lost.iter().any(|l| !l.contains(it))));
         println!("lost {lost:?}");
         leave_to_kafka(fixture, lost.each_ref().map(Vec::as_slice));
-        let mut is_running = [false; 3];
-        for _ in 0..20 {
-            let member = fixture.random_index(3);
-            match is_running[member] {
-                true if fixture.random_index(3) > 0 => {}
-                true => {
-                    let crash = [Crash::Process, Crash::Machine][fixture.random_index(2)];
-                    fixture.cluster.crash(member, crash);
-                    is_running[member] = false;
-                }
-                false => {
-                    fixture.start_node(member);
-                    is_running[member] = true;
-                }
-            }
-            let pause_ms = 1 << fixture.random_index(14);
-            fixture.run_for_ms(pause_ms);
-            for member in (0..3).filter(|it| is_running[*it]) {
-                if fixture.is_serving(member) {
-                    assert_skips_no_record(fixture, member, &remaining);
-                }
-            }
-        }
-        start_members(
-            fixture,
-            &Vec::from_iter((0..3).filter(|it| !is_running[*it])),
-        );
+        start_and_crash_at_random(fixture, |fixture, member| {
+            assert_skips_no_record(fixture, member, &remaining);
+        });
         let expected = Vec::from_iter(remaining.iter().map(|it| keys[*it as usize]));
         assert_replicas_serve(fixture, &expected);
         assert_gap_is_closed(fixture);
     }
+}
+
+/// Starts and crashes the stopped brokers at random, and calls `check` for those that serve. Leaves
+/// all of them running.
+pub(crate) fn start_and_crash_at_random(
+    fixture: &mut Fixture,
+    check: impl Fn(&mut Fixture, usize),
+) {
+    let mut is_running = [false; 3];
+    for _ in 0..20 {
+        let member = fixture.random_index(3);
+        match is_running[member] {
+            true if fixture.random_index(3) > 0 => {}
+            true => {
+                let crash = [Crash::Process, Crash::Machine][fixture.random_index(2)];
+                fixture.cluster.crash(member, crash);
+                is_running[member] = false;
+            }
+            false => {
+                fixture.start_node(member);
+                is_running[member] = true;
+            }
+        }
+        let pause_ms = 1 << fixture.random_index(14);
+        fixture.run_for_ms(pause_ms);
+        for member in (0..3).filter(|it| is_running[*it]) {
+            if fixture.is_serving(member) {
+                check(fixture, member);
+            }
+        }
+    }
+    start_members(
+        fixture,
+        &Vec::from_iter((0..3).filter(|it| !is_running[*it])),
+    );
 }
 
 /// Checks that each fetch from `member` returns the next records of `remaining`, or none.

@@ -9,6 +9,7 @@ use types::{Offset, ProducerEpoch, ProducerId};
 
 use crate::imported_gaps::{leave_to_kafka, start_members};
 use crate::one_partition::{TOPIC, put, segment_path, start_partition_in};
+use crate::skipped_gaps::Backup;
 
 const PRODUCER: (i64, i16) = (7, 0);
 
@@ -144,6 +145,20 @@ fn replicas_agree_if_one_has_lost_its_snapshots() {
                 let _ = fixture.disk(member).remove_file(&snapshot);
             }
             assert_committed_after_start(fixture, expected);
+        }
+    }
+}
+
+#[test]
+fn marker_that_returns_on_one_replica_replaces_the_new_ones() {
+    for member in 0..3 {
+        let fixture = &mut write_log(&[1, 2], &[Transactional, Plain, ABORT, Plain]);
+        let backup = Backup::take(fixture, 4);
+        leave_to_kafka(fixture, [&[1, 2, 3], &[1, 2, 3], &[]]);
+        assert_committed_after_start(fixture, &[0]);
+        backup.restart_with(fixture, member, &[1, 2, 3]);
+        for member in 0..3 {
+            assert_eq!(committed_offsets(fixture, member), [0; 0], "{member}");
         }
     }
 }

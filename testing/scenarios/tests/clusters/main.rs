@@ -68,6 +68,7 @@ mod rewound_groups;
 mod rolling_upgrade;
 mod scram;
 mod set_aside;
+mod skipped_gaps;
 mod stepping_down;
 mod storage_faults;
 mod timeline;

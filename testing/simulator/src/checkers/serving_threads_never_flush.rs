@@ -63,7 +63,7 @@ const ALLOWED_FLUSHES: &[AllowedFlush] = &[
                 Trigger::Response(Lane::Fetch | Lane::FetchFlushed | Lane::CatchUp)
             )
         },
-        file_suffixes: &["cleaner-offset-checkpoint"],
+        file_suffixes: &["cleaner-offset-checkpoint", "skipped-gaps"],
     },
     // Corruption: the list of corrupt ranges is saved when a range is found or deleted.
     AllowedFlush {

@@ -43,7 +43,7 @@ pub(super) const SETTINGS: &[Setting] = &[
         .doc(
             "When `highwater cluster accept-logs --accept-loss` last ran, in Unix milliseconds. A \
              new value lets the running brokers skip the gaps of imported logs that no available \
-             replica can fill.",
+             replica can fill, in the partitions whose assigned replicas are all running.",
         ),
     Setting::broker("highwater.logs.accepted", Kind::Long, None)
         .dynamic_only()

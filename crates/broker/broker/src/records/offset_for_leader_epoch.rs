@@ -9,7 +9,7 @@ use partition_log::PartitionLog;
 use protocol::ErrorCode;
 use protocol::messages::offset_for_leader_epoch::{
     EpochEndOffset, OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse,
-    OffsetForLeaderPartition, OffsetForLeaderTopicResult,
+    OffsetForLeaderPartition, OffsetForLeaderTopicResult, SkippedGap,
 };
 use replicas::Replicas;
 use replicas::runtime::context::Context;
@@ -70,9 +70,9 @@ pub(crate) fn offset_for_leader_epoch(
                 topic_without_acl_check(&image, &topic.topic).map_or(TopicId::ZERO, |it| it.id);
             for (result, requested) in topic.partitions.iter_mut().zip(&requested.partitions) {
                 if result.error_code == ErrorCode::None.code() {
-                    match may_replace_removed_log(replicas, cx, id, requested) {
-                        Ok(true) => {}
-                        Ok(false) => *result = undefined_end_offset(requested, ErrorCode::None),
+                    match check_for_removal(replicas, cx, id, requested) {
+                        Ok(Some(gaps)) => result.skipped_gaps = gaps,
+                        Ok(None) => *result = undefined_end_offset(requested, ErrorCode::None),
                         Err(error) => *result = undefined_end_offset(requested, error),
                     }
                 }
@@ -91,35 +91,39 @@ pub(crate) fn offset_for_leader_epoch(
     }
 }
 
-/// Returns `false` if a removed replica has other records than this leader in the requested epoch.
-/// Fails unless the leader's log is intact.
-fn may_replace_removed_log(
+/// Returns the gaps that this leader skips, or `None` if a removed replica has other records in the
+/// requested epoch. Fails unless the leader's log is intact.
+fn check_for_removal(
     replicas: &Replicas,
     cx: &mut Context<'_>,
     topic: TopicId,
     requested: &OffsetForLeaderPartition,
-) -> Result<bool, ErrorCode> {
+) -> Result<Option<Vec<SkippedGap>>, ErrorCode> {
     let index = PartitionIndex(requested.partition);
     let hosted = replicas
         .partitions
         .get(topic, index)
         .ok_or(ErrorCode::NotLeaderOrFollower)?;
     replicas.check_log_intact(cx, &hosted)?;
-    let Ok(crc) = u32::try_from(requested.last_batch_crc) else {
-        return Ok(true);
-    };
     let mut state = hosted
         .lock_unless_stalled()
         .ok_or(ErrorCode::OffsetNotAvailable)?;
+    let gaps = state.log.skipped_gaps().into_iter().map(|it| SkippedGap {
+        start_offset: it.start.0,
+        end_offset: it.end.0,
+    });
+    let Ok(crc) = u32::try_from(requested.last_batch_crc) else {
+        return Ok(Some(gaps.collect()));
+    };
     let end = Offset(requested.end_offset);
     if end > state.log.log_end_offset() {
-        return Ok(false);
+        return Ok(None);
     }
     let own = state
         .log
         .batch_crc_before(end)
         .map_err(|it| error_map::log_error(&it))?;
-    Ok(own.is_none_or(|it| it == crc))
+    Ok(own.is_none_or(|it| it == crc).then(|| gaps.collect()))
 }
 
 /// Returns where a consumer must resume that has read `epoch`, if that is in an earlier branch. A

@@ -12,27 +12,24 @@
 mod gap_decision;
 mod imported_gaps;
 mod leader_check;
+mod skipped_gaps;
+mod wire;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use codec::Records;
-use environment::CallError;
 use metadata::{Image, PartitionRegistration};
 use partition_log::{LogError, Repair};
-use protocol::ErrorCode;
-use protocol::messages::fetch::{
-    FetchPartition, FetchRequest, FetchResponse, FetchTopic, ReplicaState,
-};
 use records::Batch;
 use timeline_core::Cause;
 use types::{BrokerId, Offset};
 
+use self::wire::{decode_batches, repair_request};
 use crate::disks::jobs::DiskJob;
 use crate::partitions::{Completeness, CopyReason, HostedPartition};
 use crate::reports::directory_assignments::LeadershipBlock;
-use crate::runtime::calls::{LANE_REPAIR, Target, describe_call_error};
+use crate::runtime::calls::{LANE_REPAIR, Target};
 use crate::runtime::context::Context;
 use crate::runtime::deadlines::{Task, TimerEvent};
 use crate::runtime::sync::Mutex;
@@ -75,10 +72,12 @@ struct Attempt {
     first_corrupt: Option<Offset>,
 }
 
-/// The replicas that need repair. A leaf lock.
+/// The replicas that need repair. Both locks are leaf locks.
 #[derive(Debug, Default)]
 pub(crate) struct Repairs {
     state: Mutex<BTreeMap<PartitionKey, RepairState>>,
+    /// The replicas whose skipped gaps must be searched for on the other ISR members.
+    unsearched: Mutex<BTreeSet<PartitionKey>>,
 }
 
 #[derive(Debug)]
@@ -91,7 +90,7 @@ struct RepairState {
     checked: Option<(BrokerId, Offset)>,
     /// A leader that has failed that check, and that only this replica can replace.
     corrupt_leader: Option<BrokerId>,
-    /// Whether the operator has ended the wait for absent copies of the imported gaps.
+    /// Whether the operator has ended the wait for the absent sources of the imported gaps.
     accepts_gaps: bool,
 }
 
@@ -315,7 +314,7 @@ impl Replicas {
         let request = repair_request(fetch.key, fetch.fetch_offset, FETCH_BYTES_MAX);
         self.calls
             .send(cx, to, request, move |replicas, cx, response| {
-                replicas.on_repair_fetched(cx, fetch, decode_batches(response));
+                replicas.on_repair_fetched(cx, fetch, decode_batches(&response));
             });
         false
     }
@@ -527,57 +526,4 @@ impl Replicas {
         self.unblock_leadership(hosted, LeadershipBlock::Corrupt);
         self.resume_following(cx, hosted);
     }
-}
-
-/// Builds a fetch request that is served like a consumer's. A follower fetch would move the
-/// position that the leader tracks.
-fn repair_request((topic_id, index): PartitionKey, offset: Offset, max_bytes: i32) -> FetchRequest {
-    let partition = FetchPartition {
-        partition: index.0,
-        current_leader_epoch: -1,
-        fetch_offset: offset.0,
-        last_fetched_epoch: -1,
-        log_start_offset: -1,
-        partition_max_bytes: max_bytes,
-        ..FetchPartition::default()
-    };
-    FetchRequest {
-        replica_state: ReplicaState {
-            replica_id: BrokerId::DEBUGGING.0,
-            replica_epoch: -1,
-        },
-        max_wait_ms: 0,
-        min_bytes: 0,
-        max_bytes,
-        session_epoch: -1,
-        topics: vec![FetchTopic {
-            topic_id,
-            partitions: vec![partition],
-            ..FetchTopic::default()
-        }],
-        ..FetchRequest::default()
-    }
-}
-
-fn decode_batches(result: Result<FetchResponse, CallError>) -> Result<Vec<Batch>, String> {
-    let response = result.map_err(|error| {
-        format!(
-            "the other replica did not respond: {}",
-            describe_call_error(&error)
-        )
-    })?;
-    let topics = response.responses.into_iter();
-    let partition = topics.flat_map(|topic| topic.partitions).next();
-    let code = partition
-        .as_ref()
-        .map_or(response.error_code, |data| data.error_code);
-    let Some(data) = partition.filter(|_| code == ErrorCode::None.code()) else {
-        let code = ErrorCode::from_code(code).map_or("an unknown error", ErrorCode::name);
-        return Err(format!("the other replica returned {code}"));
-    };
-    let bytes = data.records.map(Records::into_bytes);
-    let bytes = bytes.and_then(Result::ok).unwrap_or_default();
-    Batch::split_stored(bytes)
-        .collect::<Result<_, _>>()
-        .map_err(|error| error.to_string())
 }

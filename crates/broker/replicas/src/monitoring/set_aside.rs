@@ -60,7 +60,7 @@ impl Replicas {
             let (kind, reason) = match tail.cause {
                 TailCause::LostElection => ("set_aside", "were lost in an election"),
                 TailCause::Precaution if !stray.expires => {
-                    ("set_aside", "did not fit into the log")
+                    ("set_aside", "may be missing from the partition")
                 }
                 TailCause::Precaution => ("set_aside_precaution", "may have been committed"),
             };

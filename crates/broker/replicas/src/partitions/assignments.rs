@@ -220,7 +220,11 @@ impl Replicas {
         state.in_doubt.set_loss_epoch(loss);
         state.is_rewound &= state.replica.leader().is_none();
         state.is_rewound |= after.awaits_branch_of_rewind();
+        let has_skipped_gaps = !state.log.skipped_gaps().is_empty();
         drop(state);
+        if has_skipped_gaps {
+            self.schedule_gap_search(cx, (topic_id, index));
+        }
         let assignment = to_assignment(image, after, must_yield || epoch_ahead.is_some());
         let applied =
             hosted.apply_assignment(cx.now, &assignment, &ImageView(image), &mut cx.effects);

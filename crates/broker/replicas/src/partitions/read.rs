@@ -273,15 +273,14 @@ impl PartitionState {
                 ..ReadBatches::default()
             });
         }
-        let from = request.offset;
         if let Reader::Consumer(options) = request.reader
             && options.is_repair
         {
-            if let Some(end) = self.log.end_of_imported_gap(from) {
+            if let Some(end) = self.log.end_of_imported_gap(request.offset) {
                 return Err(ReadFailure::ImportedGap { end });
             }
             self.log
-                .verify_read(from, request.max_bytes as u64)
+                .verify_read(request.offset, request.max_bytes as u64)
                 .map_err(ReadFailure::Log)?;
         }
         let bytes_max = match request.reader {
@@ -294,7 +293,7 @@ impl PartitionState {
             Reader::Consumer(_) => request.max_bytes as u64,
         };
         let read = self.log.read(&LogRead {
-            from,
+            from: request.offset,
             up_to: end,
             bytes_max,
             at_least_one: request.min_one_batch,
@@ -309,7 +308,7 @@ impl PartitionState {
             (self.log.protect_offsets(offsets)).map_err(ReadFailure::Log)?;
         }
         let records = read.records;
-        let reached_limit = !read.reached_end || records.len() >= request.max_bytes as u64;
+        let reached_limit = !read.reached_end || records.len() >= bytes_max;
         let mut aborted = Vec::new();
         if isolation == Isolation::ReadCommitted && !records.is_empty() {
             let lookup = self

@@ -2,8 +2,9 @@
 //!
 //! A reassignment completes when the remaining replicas are in sync, but their logs may be corrupt,
 //! or may descend from an empty one. The removed log therefore waits as a stray until the leader
-//! has confirmed, in an OffsetForLeaderEpoch response, that its own is intact and reaches as far.
-//! Meanwhile heartbeats list it, so that the controller can recall it for an election.
+//! has confirmed, in an OffsetForLeaderEpoch response, that its own is intact, reaches as far, and
+//! skips none of its records. Meanwhile heartbeats list it, so that the controller can recall it
+//! for an election.
 
 use std::collections::btree_map::{Entry, OccupiedEntry};
 use std::collections::{BTreeMap, BTreeSet};
@@ -19,7 +20,7 @@ use protocol::ErrorCode;
 use protocol::messages::broker_heartbeat::RemovedLogsTopic;
 use protocol::messages::offset_for_leader_epoch::{
     EpochEndOffset, OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse,
-    OffsetForLeaderPartition,
+    OffsetForLeaderPartition, SkippedGap,
 };
 use types::{BrokerId, Instant, LeaderEpoch, Now, Offset, TopicId};
 
@@ -67,6 +68,8 @@ struct RemovedLog {
     /// The time from the first attempt to the end of the latest one.
     waited: Duration,
     is_leader_corrupt: bool,
+    /// A gap that the leader skips, and in which this log has records.
+    filled_gap: Option<Range<Offset>>,
 }
 
 impl RemovedLogs {
@@ -85,6 +88,7 @@ impl RemovedLogs {
             first_attempt: Instant::NEVER,
             waited: Duration::ZERO,
             is_leader_corrupt: false,
+            filled_gap: None,
         };
         locked(&self.by_path).insert(stray.path, log);
     }
@@ -130,7 +134,7 @@ impl RemovedLogs {
     pub(crate) fn is_needed(&self, key: PartitionKey) -> bool {
         locked(&self.by_path)
             .values()
-            .any(|it| it.key == key && it.is_leader_corrupt)
+            .any(|it| it.key == key && (it.is_leader_corrupt || it.filled_gap.is_some()))
     }
 }
 
@@ -235,10 +239,13 @@ impl Replicas {
             let result = topics
                 .flat_map(|it| &it.partitions)
                 .find(|it| it.partition == log.key.1.0);
-            if let Some(result) = result.filter(|it| it.error_code == ErrorCode::None.code())
-                && self.dispose_of(&log, self.choose_disposal(&image, &log, result))
-            {
-                continue;
+            if let Some(result) = result.filter(|it| it.error_code == ErrorCode::None.code()) {
+                log.filled_gap = self.find_filled_gap(&log, &result.skipped_gaps);
+                if log.filled_gap.is_none()
+                    && self.dispose_of(&log, self.choose_disposal(&image, &log, result))
+                {
+                    continue;
+                }
             }
             log.is_leader_corrupt |=
                 result.is_some_and(|it| it.error_code == ErrorCode::CorruptMessage.code());
@@ -309,6 +316,16 @@ impl Replicas {
             }
             false => Disposal::Keep,
         }
+    }
+
+    /// Returns one of the leader's `gaps` in which `log` may have records (blocking).
+    fn find_filled_gap(&self, log: &RemovedLog, gaps: &[SkippedGap]) -> Option<Range<Offset>> {
+        let directory = self.online_directory(log.directory)?;
+        let mut gaps = gaps
+            .iter()
+            .map(|it| Offset(it.start_offset)..Offset(it.end_offset));
+        let known = gaps.clone().find(|it| log.filled_gap.as_ref() == Some(it));
+        known.or_else(|| gaps.find(|it| directory.may_have_records_in(&log.path, it)))
     }
 
     /// Ends the wait for the logs of a deleted topic.

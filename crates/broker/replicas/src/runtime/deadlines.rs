@@ -80,6 +80,7 @@ impl TimerEvent {
                 | Task::DirectoryAssignments
                 | Task::Scrub
                 | Task::Repair
+                | Task::SkippedGaps
                 | Task::Compact
                 | Task::CompactStep
                 | Task::MoveReplicas
@@ -142,6 +143,8 @@ pub enum Task {
     Scrub,
     /// Retries the repair of corrupt records.
     Repair,
+    /// Asks the other replicas for the records of the gaps that reads skip.
+    SkippedGaps,
     Compact,
     /// Resumes paused cleanings.
     CompactStep,

@@ -10,10 +10,10 @@ use crate::log::PartitionLog;
 use crate::recovery::Recovery;
 
 impl PartitionLog {
-    /// Handles a gap after the segment at `index`, which was just scanned. Unless compaction or the
-    /// segment list explains it, the segment has lost its tail. The log is truncated there if a
-    /// machine crash can have caused that; otherwise the gap is recorded as corrupt. After a crash
-    /// of Kafka, the gap is [compared with the other replicas](crate::imported_gaps) instead.
+    /// Handles a gap after the segment at `index`, which was just scanned. Unless compaction or a
+    /// list explains it, the segment has lost its tail. The log is truncated there if a machine
+    /// crash can have caused that; otherwise the gap is recorded as corrupt. After a crash of
+    /// Kafka, the gap is [compared with the other replicas](crate::imported_gaps) instead.
     pub(super) fn check_segment_gap(
         &mut self,
         index: usize,
@@ -33,7 +33,7 @@ impl PartitionLog {
         let has_crashed = restart.is_warm() || restart == Restart::Unclean;
         let is_replaced =
             is_suspect && (was_flushed || !has_crashed || listed.shortened.contains(&segment.base));
-        if gap.is_empty() || self.is_cleaned_to(gap.end) && !is_replaced {
+        if gap.is_empty() || self.is_skipped(&gap) || self.is_cleaned_to(gap.end) && !is_replaced {
             return ScanEnd::Complete;
         }
         // Kafka leaves gaps when it compacts or copies a log, and an earlier release does not. The

@@ -69,7 +69,7 @@ impl PartitionLog {
         self.replace_snapshots(repaired.start..Offset::MAX, &snapshots)
     }
 
-    pub(crate) fn producers_before_repair(&mut self, index: usize) -> Result<Producers, LogError> {
+    fn producers_before_repair(&mut self, index: usize) -> Result<Producers, LogError> {
         let (live, mut producers) = (self.first_live_segment(), Producers::new());
         if !self.is_cleaned_to(self.segment_base(index).next()) {
             return self.producers_at_segment(index, live, producers);

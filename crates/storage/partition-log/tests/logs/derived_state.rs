@@ -1,11 +1,9 @@
 //! Transaction indexes and producer state are rebuilt when their files are lost or corrupt, and
 //! when the batches they were derived from are repaired.
 
-use std::ops::Range;
-
 use environment::Disk as _;
 use log_state::ProducerView;
-use partition_log::{LeaderBatch, LogError, TransactionOutcomes};
+use partition_log::{LeaderBatch, LogError};
 use records::{Batch, BatchBuilder, EndTransactionMarker};
 use types::{LeaderEpoch, Offset, ProducerEpoch, ProducerId, Timestamp};
 
@@ -13,12 +11,8 @@ use crate::support::scrubbing::{read_batches, repair_all, scrub, segment_bases};
 use crate::support::{Fixture, log_path, open_as_kafka, segment_path, small_config};
 
 const LOG_END_OFFSET: i64 = 120;
-const NO_OTHER_COPY: TransactionOutcomes = TransactionOutcomes {
-    have_ended: false,
-    aborted: Vec::new(),
-};
 
-fn append(fixture: &mut Fixture, batch: &bytes::Bytes) {
+pub(crate) fn append(fixture: &mut Fixture, batch: &bytes::Bytes) {
     let (batch, now) = (Batch::parse_first(batch).unwrap(), fixture.now);
     let batches = [LeaderBatch::trusted(&batch)];
     let log = fixture.log();
@@ -52,7 +46,7 @@ fn transactional_log() -> Fixture {
     fixture
 }
 
-fn aborted_transactions(fixture: &mut Fixture) -> Vec<(i64, i64, i64)> {
+pub(crate) fn aborted_transactions(fixture: &mut Fixture) -> Vec<(i64, i64, i64)> {
     let found = fixture
         .log()
         .aborted_transactions_in(Offset(0)..Offset(LOG_END_OFFSET))
@@ -63,7 +57,7 @@ fn aborted_transactions(fixture: &mut Fixture) -> Vec<(i64, i64, i64)> {
         .collect()
 }
 
-fn producers(fixture: &mut Fixture) -> Vec<ProducerView> {
+pub(crate) fn producers(fixture: &mut Fixture) -> Vec<ProducerView> {
     fixture.log().producers().unwrap().iter().collect()
 }
 
@@ -444,167 +438,4 @@ fn marker_is_not_written_if_its_index_cannot_be_opened() {
     fixture.disk.limit_descriptors(0);
     append(&mut fixture, &marker);
     assert_eq!(aborted_transactions(&mut fixture), [(5, 0, 1)]);
-}
-
-/// A flushed log with one transaction, which starts in the first segment and ends in the second.
-fn log_with_marker_in_second_segment(committed: bool, expires_producer: bool) -> Fixture {
-    let mut fixture = Fixture::new(small_config());
-    let (id, epoch) = (ProducerId(5), ProducerEpoch(0));
-    let builder = BatchBuilder::new(Offset(0)).producer(id, epoch, 0);
-    let mut builder = builder.transactional();
-    builder.append(Timestamp(1000), None, Some(b"x"), &[]);
-    append(&mut fixture, &builder.build());
-    while fixture.log().segment_count() < 2 {
-        fixture.append(0, &["filler"]);
-    }
-    let marker = EndTransactionMarker {
-        committed,
-        coordinator_epoch: 1,
-    };
-    append(
-        &mut fixture,
-        &marker.to_batch(Offset(0), Timestamp(1000), id, epoch),
-    );
-    while expires_producer && !producers(&mut fixture).is_empty() {
-        fixture.log().expire_producers(Timestamp(i64::MAX / 2), 0);
-    }
-    while fixture.log().segment_count() < 5 {
-        fixture.append(0, &["filler"]);
-    }
-    fixture.flush();
-    fixture
-}
-
-/// Imports a log without its second and third segment, and returns their offsets.
-fn import_with_gap(fixture: &mut Fixture) -> [Range<Offset>; 2] {
-    let [second, third, fourth] = [1, 2, 3].map(|it| Offset(segment_bases(fixture)[it]));
-    fixture.close_clean();
-    open_as_kafka(&fixture.disk);
-    remove_files(fixture, |name| {
-        let is_in = |base: Offset| name.starts_with(&format!("{:020}.", base.0));
-        is_in(second) || is_in(third) || name.starts_with("owner.")
-    });
-    fixture.open();
-    [second..third, third..fourth]
-}
-
-fn fill_gap(fixture: &mut Fixture, intact: &mut Fixture, offsets: Range<Offset>) {
-    let (log, batches) = (
-        fixture.log(),
-        read_batches(intact, offsets.start, offsets.end),
-    );
-    let repair = log.repair(offsets.start, &batches).unwrap();
-    assert!(log.finish_repair(&repair).unwrap());
-}
-
-fn is_stable(fixture: &mut Fixture) -> bool {
-    (producers(fixture).iter()).all(|it| it.transaction_first_offset.is_none())
-}
-
-#[test]
-fn transaction_stays_closed_if_its_marker_was_in_an_accepted_gap() {
-    for expires_producer in [false, true] {
-        let fixture = &mut log_with_marker_in_second_segment(true, expires_producer);
-        let intact = &mut log_with_marker_in_second_segment(true, expires_producer);
-        let [lost, rest] = import_with_gap(fixture);
-        let markers = fixture
-            .log()
-            .accept_imported_gap(lost, Some(&NO_OTHER_COPY));
-        assert_eq!(markers.unwrap(), Some(1));
-        fill_gap(fixture, intact, rest);
-        assert!(is_stable(fixture));
-
-        fixture.close_clean();
-        remove_files(fixture, |name| name.ends_with(".snapshot"));
-        fixture.open();
-        assert!(is_stable(fixture));
-        assert_eq!(fixture.log().corrupt_ranges(), []);
-    }
-}
-
-#[test]
-fn segments_that_are_put_back_supersede_the_new_markers() {
-    for is_clean in [true, false] {
-        let [fixture, intact] =
-            &mut [(); 2].map(|()| log_with_marker_in_second_segment(false, false));
-        let bases = segment_bases(fixture);
-        let [second, third] = import_with_gap(fixture);
-        let gap = second.start..third.end;
-        let markers = fixture.log().accept_imported_gap(gap, Some(&NO_OTHER_COPY));
-        assert_eq!(markers.unwrap(), Some(1));
-        match is_clean {
-            true => fixture.close_clean(),
-            false => fixture.crash_process(),
-        }
-        for &base in &bases[1..3] {
-            let path = segment_path(base, "log");
-            let content = intact.disk.content(&path);
-            fixture.disk.write_atomically(&path, &content).unwrap();
-        }
-        fixture.open();
-        assert_eq!(fixture.log().corrupt_ranges(), []);
-        assert!(!fixture.log().has_older_segment() && !fixture.log().has_lost_files());
-        let read = |it| read_batches(it, Offset::ZERO, third.end);
-        assert_eq!(aborted_transactions(fixture), aborted_transactions(intact));
-        assert!(read(fixture) == read(intact));
-    }
-}
-
-#[test]
-fn no_marker_is_written_if_the_rest_of_the_gap_may_abort_the_transaction() {
-    let aborted = TransactionOutcomes {
-        have_ended: true,
-        aborted: vec![ProducerId(5)],
-    };
-    for outcomes in [None, Some(&aborted)] {
-        let fixture = &mut log_with_marker_in_second_segment(true, false);
-        let [lost, _] = import_with_gap(fixture);
-        let markers = fixture.log().accept_imported_gap(lost, outcomes);
-        assert_eq!(markers.unwrap(), Some(0));
-    }
-}
-
-#[test]
-fn acceptance_applies_the_marker_of_an_earlier_repair() {
-    let fixture = &mut log_with_marker_in_second_segment(true, false);
-    let intact = &mut log_with_marker_in_second_segment(true, false);
-    let [repaired, lost] = import_with_gap(fixture);
-    fixture.close_clean();
-    remove_files(fixture, |name| name.ends_with(".snapshot"));
-    fixture.open();
-    assert!(!is_stable(fixture));
-    fill_gap(fixture, intact, repaired);
-    let markers = fixture
-        .log()
-        .accept_imported_gap(lost, Some(&NO_OTHER_COPY));
-    assert_eq!(markers.unwrap(), Some(0));
-    assert_eq!(producers(fixture), producers(intact));
-}
-
-#[test]
-fn acceptance_keeps_the_sequences_of_batches_in_the_gap() {
-    let fixture = &mut Fixture::new(small_config());
-    let write = |fixture: &mut Fixture, batches: &[(i64, i16, i32)], segments| {
-        for &(id, epoch, sequence) in batches {
-            let builder = BatchBuilder::new(Offset(0));
-            let mut builder = builder.producer(ProducerId(id), ProducerEpoch(epoch), sequence);
-            builder.append(Timestamp(1000), None, Some(b"x"), &[]);
-            append(fixture, &builder.build());
-        }
-        while fixture.log().segment_count() < segments {
-            fixture.append(0, &["filler"]);
-        }
-    };
-    write(fixture, &[(5, 0, 0), (6, 0, 0)], 2);
-    write(fixture, &[(5, 0, 1), (6, 1, 0), (7, 0, 0)], 5);
-    let expected = producers(fixture);
-    for offsets in import_with_gap(fixture) {
-        let markers = fixture
-            .log()
-            .accept_imported_gap(offsets, Some(&NO_OTHER_COPY));
-        assert_eq!(markers.unwrap(), Some(0));
-    }
-    assert_eq!(producers(fixture), expected);
-    fixture.restart_clean();
-    assert_eq!(producers(fixture), expected);
 }

@@ -26,15 +26,32 @@ fn write_clean_shutdown_marker_of_kafka(fixture: &Fixture) {
     fixture.disk.write_atomically(&path, content).unwrap();
 }
 
+/// Imports a log without the segments at `indexes`, and returns the offsets of each.
+pub(crate) fn import_without<const N: usize>(
+    fixture: &mut Fixture,
+    indexes: [usize; N],
+) -> [Range<Offset>; N] {
+    let bases = segment_bases(fixture);
+    fixture.close_clean();
+    leave_to_kafka(fixture);
+    for index in indexes {
+        remove_files(fixture, &format!("{:020}.", bases[index]));
+    }
+    fixture.open();
+    indexes.map(|it| Offset(bases[it])..Offset(bases[it + 1]))
+}
+
 /// Imports a log without its second segment, and returns the missing offsets.
 fn import_with_gap() -> (Fixture, Range<Offset>) {
     let mut fixture = flushed_log(40);
-    let bases = segment_bases(&fixture);
-    fixture.close_clean();
-    leave_to_kafka(&fixture);
-    remove_files(&fixture, &format!("{:020}.", bases[1]));
-    fixture.open();
-    (fixture, Offset(bases[1])..Offset(bases[2]))
+    let [gap] = import_without(&mut fixture, [1]);
+    (fixture, gap)
+}
+
+pub(crate) fn fill_gap(fixture: &mut Fixture, intact: &mut Fixture, offsets: Range<Offset>) {
+    let batches = read_batches(intact, offsets.start, offsets.end);
+    let repair = fixture.log().repair(offsets.start, &batches).unwrap();
+    assert!(fixture.log().finish_repair(&repair).unwrap());
 }
 
 fn accept(log: &mut PartitionLog, offsets: Range<Offset>) -> bool {

@@ -1,4 +1,4 @@
-//! Compares a gap in an imported log with the other copies of that log.
+//! Compares a gap in an imported log with the other replicas and the object store.
 //!
 //! Each attempt asks the other replicas, and then the object store, for their next record from the
 //! start of the gap. It then carries out the [decision](super::gap_decision).
@@ -7,10 +7,8 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use codec::Text;
-use environment::CallError;
-use partition_log::ImportedGap;
+use partition_log::{ImportedGap, is_replacement_marker};
 use protocol::ErrorCode;
-use protocol::messages::fetch::{FetchResponse, PartitionData};
 use protocol::messages::list_offsets::{
     ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic,
 };
@@ -18,8 +16,9 @@ use protocol::offset_timestamps::EARLIEST;
 use records::Batch;
 use types::{BrokerId, Offset, ProducerId, TopicPartition};
 
-use super::gap_decision::{Acceptance, Answers, Decision, Missing, Source, Transactions};
-use super::{ATTEMPTS_BEFORE_COPY, FETCH_BYTES_MAX, RepairFetch, decode_batches, repair_request};
+use super::gap_decision::{Acceptance, Decision, Missing, Responses, Source, Transactions};
+use super::wire::{FetchResult, decode_batches, partition_data, repair_request};
+use super::{ATTEMPTS_BEFORE_COPY, FETCH_BYTES_MAX, RepairFetch};
 use crate::partitions::HostedPartition;
 use crate::runtime::context::Context;
 use crate::runtime::deadlines::{Task, TimerEvent};
@@ -33,12 +32,10 @@ struct GapCheck {
     gap: ImportedGap,
     /// The replicas that have not been asked yet.
     remaining: std::vec::IntoIter<BrokerId>,
-    answers: Answers,
+    responses: Responses,
     attempts: u32,
     /// Whether the operator has accepted the loss.
     is_loss_accepted: bool,
-    /// The replicas from the time of the import that remain assigned, and have not responded.
-    absent: Vec<BrokerId>,
 }
 
 impl GapCheck {
@@ -46,34 +43,37 @@ impl GapCheck {
         (self.hosted.topic_id, self.hosted.name.partition)
     }
 
-    fn accepts_loss(&self) -> bool {
-        self.is_loss_accepted && self.absent.is_empty()
+    /// Returns whether `batch` has the first record of the gap.
+    fn is_filled_by(&self, batch: &Batch) -> bool {
+        let gap = &self.gap.offsets;
+        batch.header().base_offset <= gap.start && self.hosted.can_fill(gap, batch)
     }
 
     fn note_missing(&mut self, source: Source, next: Offset, transactions: Transactions) {
-        self.answers.missing.push(Missing {
+        self.responses.missing.push(Missing {
             source,
             next,
             transactions,
         });
     }
+}
 
-    /// Returns whether `batch` has the first record of the gap, is intact, and has a consistent
-    /// leader epoch.
-    fn is_filled_by(&self, batch: &Batch) -> bool {
-        let (header, mut state) = (batch.header(), self.hosted.lock());
+impl HostedPartition {
+    /// Returns whether `batch` is intact, starts before the end of `gap`, and has a leader epoch
+    /// that is possible there.
+    pub(super) fn can_fill(&self, gap: &Range<Offset>, batch: &Batch) -> bool {
+        let (header, mut state) = (batch.header(), self.lock());
         let epochs = state.log.epochs().ok();
-        let Range { start, end } = self.gap.offsets;
-        let [first, next] = [start, end].map(|it| epochs?.epoch_for_offset(it));
-        header.base_offset <= start
-            && batch.verify_crc().is_ok()
+        let [first, next] = [gap.start, gap.end].map(|it| epochs?.epoch_for_offset(it));
+        header.base_offset < gap.end
             && first.is_none_or(|it| it <= header.leader_epoch)
             && next.is_none_or(|it| header.leader_epoch <= it)
+            && batch.verify_crc().is_ok()
     }
 }
 
 impl Replicas {
-    /// Lets the gaps that are being compared be accepted without the copies that are absent.
+    /// Lets the gaps that are being compared be accepted without the sources that are absent.
     pub(crate) fn accept_imported_gaps(&self, cx: &mut Context<'_>) {
         for state in locked(&self.repairs.state).values_mut() {
             state.accepts_gaps = true;
@@ -101,11 +101,13 @@ impl Replicas {
                 .is_none_or(|it| it.replicas.contains(id) && !it.removing_replicas.contains(id))
         };
         let mut check = GapCheck {
-            absent: gap.replicas.iter().copied().filter(remains).collect(),
+            responses: Responses {
+                absent: gap.replicas.iter().copied().filter(remains).collect(),
+                ..Responses::default()
+            },
             hosted: Arc::clone(hosted),
             gap,
             remaining: sources.into_iter(),
-            answers: Answers::default(),
             attempts: 0,
             is_loss_accepted: false,
         };
@@ -117,7 +119,7 @@ impl Replicas {
     }
 
     fn ask_next_replica(&self, cx: &mut Context<'_>, mut check: GapCheck) {
-        if check.answers.are_sufficient(&check.gap) {
+        if check.responses.are_sufficient(&check.gap) {
             return self.end_check(cx, check);
         }
         let Some(source) = check.remaining.next() else {
@@ -141,27 +143,38 @@ impl Replicas {
         cx: &mut Context<'_>,
         mut check: GapCheck,
         source: BrokerId,
-        response: Result<FetchResponse, CallError>,
+        response: FetchResult,
     ) {
         let Some(data) = partition_data(&response) else {
             return self.ask_next_replica(cx, check);
         };
-        check.absent.retain(|id| *id != source);
+        check.responses.absent.retain(|id| *id != source);
         if data.error_code == ErrorCode::OffsetOutOfRange.code() {
             return self.ask_for_log_start(cx, check, source);
         }
         let is_unreadable = data.error_code == ErrorCode::KafkaStorageError.code();
         let gap_end = is_unreadable.then_some(Offset(data.log_start_offset));
         let high_watermark = Offset(data.high_watermark);
-        let batches = decode_batches(response);
+        let mut batches = decode_batches(&response);
+        // These markers only show that the source has accepted the gap.
+        let markers_end = batches.as_mut().ok().and_then(|batches| {
+            let count = batches
+                .iter()
+                .take_while(|it| is_replacement_marker(it))
+                .count();
+            batches
+                .drain(..count)
+                .next_back()
+                .map(|it| it.header().next_offset())
+        });
         let next = match batches.as_deref() {
             Ok([first, ..]) if check.is_filled_by(first) => {
                 let records = (Source::Replica(source), batches.unwrap_or_default());
-                check.answers.records.get_or_insert(records);
+                check.responses.records.get_or_insert(records);
                 return self.ask_next_replica(cx, check);
             }
             Ok([first, ..]) => first.header().base_offset,
-            Ok([]) => high_watermark,
+            Ok([]) => markers_end.unwrap_or(high_watermark),
             Err(_) => gap_end.unwrap_or(Offset::NONE),
         };
         self.on_next_offset(cx, check, source, next);
@@ -183,8 +196,8 @@ impl Replicas {
             });
     }
 
-    /// Handles the answer that `source` has no records from the start of the gap up to `next`, and
-    /// asks it for the outcomes of transactions.
+    /// Notes that `source` has no records from the start of the gap up to `next`, after asking it
+    /// for the outcomes of transactions.
     fn on_next_offset(
         &self,
         cx: &mut Context<'_>,
@@ -192,10 +205,14 @@ impl Replicas {
         source: BrokerId,
         next: Offset,
     ) {
-        let is_answer = next > check.gap.offsets.start;
-        let Some(to) = self.repair_target(source).filter(|_| is_answer) else {
+        let continues = next > check.gap.offsets.start;
+        let Some(to) = self.repair_target(source).filter(|_| continues) else {
             return self.ask_next_replica(cx, check);
         };
+        if check.gap.is_compacted {
+            check.note_missing(Source::Replica(source), next, Transactions::Unknown);
+            return self.ask_next_replica(cx, check);
+        }
         let mut request = repair_request(check.key(), next, 1);
         request.isolation_level = READ_COMMITTED;
         self.calls
@@ -213,7 +230,7 @@ impl Replicas {
             match batches {
                 Ok(batches) => match batches.first().map(|it| it.header().base_offset) {
                     Some(next) if next <= offsets.start => {
-                        check.answers.records = Some((Source::Store, batches));
+                        check.responses.records = Some((Source::Store, batches));
                     }
                     next => check.note_missing(
                         Source::Store,
@@ -229,17 +246,18 @@ impl Replicas {
     }
 
     fn end_check(&self, cx: &mut Context<'_>, mut check: GapCheck) {
-        let accepts_loss = check.accepts_loss();
-        // The first responses of a replica that returns may not have its records yet.
         if check.is_loss_accepted
-            && !accepts_loss
-            && !check.answers.are_sufficient(&check.gap)
+            && check.responses.revoke_accepted_loss(&check.gap)
             && let Some(state) = locked(&self.repairs.state).get_mut(&check.key())
         {
             state.accepts_gaps = false;
         }
-        match check.answers.decide(&check.gap, accepts_loss) {
-            Decision::Fill(source, batches) => self.fill_gap(cx, check, source, batches),
+        match check.responses.decide(&check.gap, check.is_loss_accepted) {
+            Decision::Fill {
+                source,
+                batches,
+                fallback,
+            } => self.fill_gap(cx, check, source, batches, fallback),
             Decision::Accept(acceptance) => self.offload(cx, move |replicas, cx| {
                 replicas.accept_gap(cx, &check, acceptance);
             }),
@@ -254,6 +272,7 @@ impl Replicas {
         check: GapCheck,
         source: Source,
         mut batches: Vec<Batch>,
+        fallback: Option<Acceptance>,
     ) {
         let source = match source {
             Source::Replica(id) => id,
@@ -261,9 +280,11 @@ impl Replicas {
         };
         let (image, key) = (self.shared.image.load(), check.key());
         let registration = image.partition(key.0, key.1);
-        // A third copy may have the records that this source lacks.
+        // A third source may have the records that this source lacks.
         let is_next = |last: &Batch, next: &Batch| {
-            last.header().next_offset() == next.header().base_offset && next.verify_crc().is_ok()
+            last.header().next_offset() == next.header().base_offset
+                && next.verify_crc().is_ok()
+                && !is_replacement_marker(next)
         };
         batches.truncate(batches.chunk_by(is_next).next().map_or(0, <[Batch]>::len));
         let may_copy = check.attempts >= ATTEMPTS_BEFORE_COPY;
@@ -279,8 +300,7 @@ impl Replicas {
         if !self.on_repair_fetched(cx, fetch, Ok(batches)) {
             return;
         }
-        if check.accepts_loss() {
-            let acceptance = check.answers.acceptance(&check.gap);
+        if let Some(acceptance) = fallback {
             self.offload(cx, move |replicas, cx| {
                 replicas.accept_gap(cx, &check, acceptance);
             });
@@ -309,26 +329,21 @@ impl Replicas {
                     "no available copy of an imported log has these offsets, so reads skip them: \
                      they were compacted, or their segments were removed");
                 self.on_repair_progress(cx, &hosted);
+                // A replica that the comparison did not need may have joined the ISR meanwhile.
+                self.schedule_gap_search(cx, key);
                 return self.repair_now(cx);
             }
             Ok(None) => {}
-            Err(error) => _ = cx.effects.note_disk_failure(&hosted, &error),
+            Err(error) if cx.effects.note_disk_failure(&hosted, &error) => {}
+            Err(error) => tracing::warn!(partition = %hosted.name, from = %start, %error,
+                "cannot skip a gap in an imported log yet"),
         }
         self.schedule_repair_retry(cx, key);
     }
 }
 
-fn partition_data(response: &Result<FetchResponse, CallError>) -> Option<&PartitionData> {
-    let topics = response.iter().flat_map(|it| &it.responses);
-    topics.flat_map(|it| &it.partitions).next()
-}
-
 /// Interprets the response to a `read_committed` fetch at `next`, after the start of `gap`.
-fn read_transactions(
-    response: &Result<FetchResponse, CallError>,
-    next: Offset,
-    gap: &Range<Offset>,
-) -> Transactions {
+fn read_transactions(response: &FetchResult, next: Offset, gap: &Range<Offset>) -> Transactions {
     let Some(data) = partition_data(response).filter(|it| it.error_code == ErrorCode::None.code())
     else {
         return Transactions::Pending;
@@ -346,7 +361,7 @@ fn read_transactions(
     }
 }
 
-/// Builds a request that a follower also answers.
+/// Builds a request that a follower also serves.
 fn log_start_request(name: &TopicPartition) -> ListOffsetsRequest {
     let partition = ListOffsetsPartition {
         partition_index: name.partition.0,

@@ -5,11 +5,11 @@
 
 use metadata::PartitionRegistration;
 use protocol::ErrorCode;
-use protocol::messages::fetch::FetchResponse;
 use records::Batch;
 use types::Offset;
 
-use super::{COPY_POLL_ATTEMPTS, FETCH_BYTES_MAX, RepairFetch, decode_batches, repair_request};
+use super::wire::{decode_batches, has_error, repair_request};
+use super::{COPY_POLL_ATTEMPTS, FETCH_BYTES_MAX, RepairFetch};
 use crate::partitions::{Completeness, CopyReason, HostedPartition};
 use crate::reports::directory_assignments::LeadershipBlock;
 use crate::runtime::context::Context;
@@ -84,8 +84,8 @@ impl Replicas {
                 let Some(hosted) = replicas.replica_to_repair(fetch.key, fetch.serial) else {
                     return;
                 };
-                let has_storage_error = response.as_ref().is_ok_and(has_storage_error);
-                let batches = decode_batches(response).unwrap_or_default();
+                let has_storage_error = has_error(&response, ErrorCode::KafkaStorageError);
+                let batches = decode_batches(&response).unwrap_or_default();
                 match valid_end(&batches).filter(|it| *it > fetch.fetch_offset) {
                     Some(next) => {
                         fetch.fetch_offset = next;
@@ -138,11 +138,6 @@ impl Replicas {
         }
         self.schedule_repair_retry(cx, fetch.key);
     }
-}
-
-fn has_storage_error(response: &FetchResponse) -> bool {
-    let mut partitions = response.responses.iter().flat_map(|it| &it.partitions);
-    partitions.any(|it| it.error_code == ErrorCode::KafkaStorageError.code())
 }
 
 /// Returns the offset after the leading batches with valid checksums.

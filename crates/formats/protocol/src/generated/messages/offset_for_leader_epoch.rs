@@ -1,7 +1,9 @@
 //! The OffsetForLeaderEpoch API, key 23.
 
 pub use request::{OffsetForLeaderEpochRequest, OffsetForLeaderPartition, OffsetForLeaderTopic};
-pub use response::{EpochEndOffset, OffsetForLeaderEpochResponse, OffsetForLeaderTopicResult};
+pub use response::{
+    EpochEndOffset, OffsetForLeaderEpochResponse, OffsetForLeaderTopicResult, SkippedGap,
+};
 
 pub mod request {
     use codec::prelude::*;
@@ -272,6 +274,8 @@ pub mod response {
         pub leader_epoch: i32,
         /// `LogStartOffset`, int64, versions 4+, tag 18519, ignorable.
         pub log_start_offset: i64,
+        /// `SkippedGaps`, array of SkippedGap, versions 4+, tag 18520, ignorable.
+        pub skipped_gaps: Vec<SkippedGap>,
         /// `EndOffset`, int64, versions 0+, default -1.
         pub end_offset: i64,
     }
@@ -283,6 +287,7 @@ pub mod response {
                 partition: 0,
                 leader_epoch: -1,
                 log_start_offset: 0,
+                skipped_gaps: Default::default(),
                 end_offset: -1,
             }
         }
@@ -302,6 +307,10 @@ pub mod response {
                     match tag {
                         18519 => {
                             value.log_start_offset = reader.i64("EpochEndOffset.LogStartOffset")?
+                        }
+                        18520 => {
+                            value.skipped_gaps =
+                                reader.structs("EpochEndOffset.SkippedGaps", true, 17, version)?
                         }
                         _ => tags.skip(reader)?,
                     }
@@ -323,7 +332,43 @@ pub mod response {
                     writer.i64(self.log_start_offset);
                     writer.end_tag(start);
                 }
+                if !self.skipped_gaps.is_empty() {
+                    let start = writer.begin_tag(&count, 18520);
+                    writer.structs(
+                        "EpochEndOffset.SkippedGaps",
+                        true,
+                        &self.skipped_gaps,
+                        version,
+                    )?;
+                    writer.end_tag(start);
+                }
             }
+            Ok(())
+        }
+    }
+
+    /// The struct `SkippedGap`, versions 4.
+    #[derive(Clone, Debug, PartialEq, Default)]
+    pub struct SkippedGap {
+        /// `StartOffset`, int64, versions 4+.
+        pub start_offset: i64,
+        /// `EndOffset`, int64, versions 4+.
+        pub end_offset: i64,
+    }
+
+    impl Struct for SkippedGap {
+        fn read(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+            let mut value = Self::default();
+            value.start_offset = reader.i64("SkippedGap.StartOffset")?;
+            value.end_offset = reader.i64("SkippedGap.EndOffset")?;
+            reader.skip_tags("SkippedGap")?;
+            Ok(value)
+        }
+
+        fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
+            writer.i64(self.start_offset);
+            writer.i64(self.end_offset);
+            writer.empty_tags();
             Ok(())
         }
     }

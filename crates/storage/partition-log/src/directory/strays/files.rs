@@ -11,6 +11,7 @@ use types::{LeaderEpoch, Offset, Timestamp, TopicId, TopicPartition};
 use super::PendingRemoval;
 use crate::directory::read_if_present;
 use crate::error::{IoContext, LogError, allow_shortage};
+use crate::lost_markers::is_replacement_marker;
 use crate::names::{
     CHANGED_FILES_MARKER, DirectoryKind, FileKind, PARTITION_METADATA, file_path,
     parse_directory_name, parse_file_name,
@@ -278,6 +279,29 @@ impl Stray {
         Ok(segments
             .map(|(base, _)| (base, file_path(&self.path, base, FileKind::Log)))
             .collect())
+    }
+
+    /// Returns whether the segments have a record in `offsets`, or corrupt bytes there (blocking).
+    pub(super) fn has_records_in(
+        &self,
+        disk: &dyn Disk,
+        offsets: &Range<Offset>,
+    ) -> Result<bool, LogError> {
+        let mut files = self.segment_files(disk)?;
+        files.retain(|(base, _)| *base < offsets.end);
+        let first = files.partition_point(|(base, _)| *base <= offsets.start);
+        let mut has_records = false;
+        let corrupt_bytes = read_segments(disk, &files[first.saturating_sub(1)..], |batch| {
+            let header = batch.header();
+            has_records = offsets.start < header.next_offset()
+                && header.base_offset < offsets.end
+                && !is_replacement_marker(batch);
+            match has_records || header.base_offset >= offsets.end {
+                true => ControlFlow::Break(()),
+                false => ControlFlow::Continue(()),
+            }
+        })?;
+        Ok(has_records || corrupt_bytes > 0)
     }
 
     pub fn delete(&self, disk: &dyn Disk) -> Result<(), LogError> {

@@ -1,5 +1,6 @@
 //! The log of a removed replica, which is a stray until the leader is known to have its records.
 
+use std::ops::Range;
 use std::path::Path;
 
 use environment::Disk;
@@ -218,6 +219,13 @@ impl PartitionLog {
 }
 
 impl DirectoryHandle {
+    /// Returns whether the removed log at `path` may have a record in `offsets` (blocking).
+    #[must_use]
+    pub fn may_have_records_in(&self, path: &Path, offsets: &Range<Offset>) -> bool {
+        let stray = self.strays(|it| it.path == path).pop();
+        stray.is_some_and(|it| it.has_records_in(self.disk(), offsets).unwrap_or(true))
+    }
+
     /// Ends the wait of the removed log at `path`. Does nothing if that log no longer awaits
     /// `removal` (blocking).
     pub fn dispose_of(

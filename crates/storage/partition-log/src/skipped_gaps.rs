@@ -1,0 +1,199 @@
+//! The [imported gaps](crate::imported_gaps) that reads skip.
+//!
+//! Their records may still return on one replica, from a backup or on a disk that was absent. The
+//! log therefore lists these gaps and keeps each between two segments, where it can be filled. A
+//! follower that copies a gap does the same, unless the batches show that compaction has left it.
+//!
+//! The list is only a hint. The segments are checked before a gap is reopened.
+
+use std::ops::Range;
+use std::path::PathBuf;
+
+use records::{Batch, BatchHeader};
+use types::{BrokerId, Now, Offset};
+
+use crate::error::{LogError, allow_shortage};
+use crate::log::PartitionLog;
+use crate::names::SKIPPED_GAPS_FILE;
+use crate::segment_list::flush_list;
+use crate::tail_copy::SetAsideOptions;
+
+/// A follower that finds more gaps attributes them to compaction.
+const COPIED_GAPS_MAX: usize = 32;
+
+impl PartitionLog {
+    /// Returns the skipped gaps that can still be filled, in ascending order. After compaction,
+    /// their records could bring back deleted keys.
+    #[must_use]
+    pub fn skipped_gaps(&self) -> Vec<Range<Offset>> {
+        let can_be_filled = |gap: &Range<Offset>| {
+            !self.config.compacted
+                && self.cleaned_end() <= gap.start
+                && self.log_start < gap.end
+                && gap.end <= self.active_segment_base()
+        };
+        let gaps = self.skipped_gaps.iter().filter(|it| can_be_filled(it));
+        gaps.map(|it| it.start.max(self.log_start)..it.end)
+            .collect()
+    }
+
+    /// Turns `gap` into an imported gap again, because `source` has some of its records (blocking).
+    /// Returns `false` if it is no longer a skipped gap.
+    ///
+    /// Fails with [`LogError::Corrupt`] if the segment before the gap must be repaired first.
+    pub fn reopen_skipped_gap(
+        &mut self,
+        gap: &Range<Offset>,
+        source: BrokerId,
+    ) -> Result<bool, LogError> {
+        if self.files.is_closed() {
+            return Err(LogError::Closed);
+        }
+        let index = self.segment_index_for(gap.start);
+        let Some(index) = index.filter(|_| self.skipped_gaps().contains(gap)) else {
+            return Ok(false);
+        };
+        let (base, end) = (self.segment_base(index), self.segment_end(index));
+        if let Some(corrupt) = self.next_corrupt_range(base, 0) {
+            return Err(corrupt.error());
+        }
+        let kept = self.batches_before_markers(index)?;
+        let is_reopened = kept.end <= gap.start && gap.end <= end;
+        if is_reopened {
+            self.remove_markers(index, kept.bytes)?;
+            self.mark_imported_gap(kept.end, false, &[source]);
+            self.save_corrupt_ranges()?;
+            flush_list(self.rewrite_segment_list()?)?;
+        }
+        self.skipped_gaps
+            .retain(|it| it.end <= base || end <= it.start);
+        self.save_skipped_gaps()?;
+        Ok(is_reopened)
+    }
+
+    /// Returns whether all of `offsets` are listed.
+    pub(crate) fn is_skipped(&self, offsets: &Range<Offset>) -> bool {
+        (self.skipped_gaps.iter()).any(|it| it.start <= offsets.start && offsets.end <= it.end)
+    }
+
+    /// Returns whether a listed gap ends at `offset`, where a new segment must therefore start.
+    pub(crate) fn follows_skipped_gap(&self, offset: Offset) -> bool {
+        self.skipped_gaps.iter().any(|it| it.end == offset)
+    }
+
+    /// Adds gaps to the list, and marks the log as compacted (blocking).
+    pub(crate) fn add_skipped_gaps(&mut self, gaps: &[Range<Offset>]) -> Result<(), LogError> {
+        self.ensure_directory()?;
+        let before = self.skipped_gaps.clone();
+        self.skipped_gaps.extend_from_slice(gaps);
+        self.skipped_gaps.sort_by_key(|it| it.start);
+        self.skipped_gaps.dedup_by(|next, previous| {
+            let is_adjacent = next.start <= previous.end;
+            if is_adjacent {
+                previous.end = previous.end.max(next.end);
+            }
+            is_adjacent
+        });
+        if let Err(error) = self.save_skipped_gaps() {
+            self.skipped_gaps = before;
+            return Err(error);
+        }
+        self.mark_compacted()
+    }
+
+    /// Records the `gaps` before `batches`, which a follower is about to append (blocking, if there
+    /// are any).
+    pub(crate) fn record_copied_gaps(
+        &mut self,
+        batches: &[Batch],
+        gaps: &[Range<Offset>],
+    ) -> Result<(), LogError> {
+        let has_list = !self.skipped_gaps.is_empty();
+        if gaps.is_empty() && !has_list {
+            return Ok(());
+        }
+        let lacks_records =
+            |it: &BatchHeader| it.next_offset() - it.base_offset > i64::from(it.record_count);
+        let new = Vec::from_iter(gaps.iter().filter(|it| !self.is_skipped(it)).cloned());
+        let is_compacted = self.config.compacted
+            || self.was_cleaned() && !has_list
+            || !new.is_empty() && self.skipped_gaps.len() + new.len() > COPIED_GAPS_MAX
+            || new.first().is_some_and(|it| it.start <= self.log_start)
+            || (batches.iter()).any(|it| !it.is_old_format() && lacks_records(it.header()));
+        if !is_compacted && !new.is_empty() {
+            return self.add_skipped_gaps(&new);
+        }
+        if is_compacted && has_list {
+            self.write_contiguous_start(self.active_segment_base())?;
+            self.skipped_gaps.clear();
+            self.save_skipped_gaps()?;
+        }
+        match gaps.is_empty() {
+            true => Ok(()),
+            false => self.mark_compacted(),
+        }
+    }
+
+    pub(crate) fn load_skipped_gaps(&mut self) -> Result<(), LogError> {
+        let parse = |line: &str| {
+            let (start, end) = line.split_once(' ')?;
+            let gap = Offset(start.parse().ok()?)..Offset(end.parse().ok()?);
+            (!gap.is_empty()).then_some(gap)
+        };
+        let content = self.read_list(SKIPPED_GAPS_FILE)?;
+        let content = String::from_utf8_lossy(&content);
+        self.skipped_gaps = content.lines().filter_map(parse).collect();
+        Ok(())
+    }
+
+    /// Reduces the list of a log that is being opened to the offsets that are still missing
+    /// (blocking).
+    ///
+    /// If segments have returned to a tiered log, sets a copy of them aside and returns its path.
+    /// The store may have a copy of the gap, which allows their deletion.
+    pub(crate) fn reconcile_skipped_gaps(
+        &mut self,
+        percent_max: u32,
+        now: Now,
+    ) -> Result<Option<PathBuf>, LogError> {
+        let (mut remaining, mut returned) = (Vec::new(), Vec::new());
+        for gap in self.skipped_gaps.clone() {
+            if gap.end > self.log_end {
+                // A follower has yet to copy the records after it.
+                remaining.push(gap);
+                continue;
+            }
+            let first = self.segment_index_for(gap.start).unwrap_or(0);
+            for index in first..self.segments.partition_point(|it| it.base < gap.end) {
+                let base = self.segment_base(index);
+                let end = self.inspect_segment(index, |log| log.find_segment_end(index))?;
+                let start = end.map_or(gap.start, |it| it.max(gap.start));
+                if start > gap.start.max(base) {
+                    returned.push(base);
+                }
+                let rest = start..gap.end.min(self.segment_end(index));
+                if !rest.is_empty() && self.corrupt_range_at(start).is_none() {
+                    remaining.push(rest);
+                }
+            }
+        }
+        returned.retain(|_| self.is_tiered());
+        let options = SetAsideOptions::precaution(percent_max);
+        let copy = self.set_segments_aside(&returned, options, now)?;
+        if remaining != self.skipped_gaps {
+            self.skipped_gaps = remaining;
+            allow_shortage(self.save_skipped_gaps())?;
+        }
+        Ok(copy)
+    }
+
+    fn save_skipped_gaps(&self) -> Result<(), LogError> {
+        if self.skipped_gaps.is_empty() {
+            return self.files.remove(SKIPPED_GAPS_FILE);
+        }
+        let lines = (self.skipped_gaps.iter()).map(|it| format!("{} {}\n", it.start, it.end));
+        let text = String::from_iter(lines);
+        self.files
+            .write_atomically(SKIPPED_GAPS_FILE, text.as_bytes())
+    }
+}

@@ -1,0 +1,84 @@
+//! The gaps that a follower copies, and that may be filled later.
+
+use std::ops::Range;
+
+use environment::Disk as _;
+use records::Batch;
+use types::{BrokerId, Offset};
+
+use crate::imported_logs::fill_gap;
+use crate::support::scrubbing::*;
+use crate::support::*;
+
+const END: Offset = Offset(200);
+
+/// Returns a leader's log, and its batches.
+fn leader() -> (Fixture, Vec<Batch>) {
+    let mut leader = flushed_log(100);
+    let batches = read_batches(&mut leader, Offset::ZERO, END);
+    (leader, batches)
+}
+
+fn copy(follower: &mut Fixture, batches: &[Batch]) {
+    let now = follower.now;
+    follower.log().append_by_segment(batches, END, now).unwrap();
+}
+
+/// Copies `batches` without the third one, and returns its offsets.
+fn copy_with_gap(batches: &[Batch]) -> (Fixture, Range<Offset>) {
+    let mut follower = Fixture::new(small_config());
+    copy(&mut follower, &[&batches[..2], &batches[3..]].concat());
+    let header = batches[2].header();
+    (follower, header.base_offset..header.next_offset())
+}
+
+#[test]
+fn copied_gap_can_be_filled_after_a_crash() {
+    let (leader, batches) = &mut leader();
+    let (follower, gap) = &mut copy_with_gap(batches);
+    follower.crash_process();
+    follower.open();
+    let log = follower.log();
+    assert_eq!(log.corrupt_ranges(), []);
+    assert_eq!(log.skipped_gaps(), std::slice::from_ref(gap));
+    assert!(log.reopen_skipped_gap(gap, BrokerId(2)).unwrap());
+    fill_gap(follower, leader, gap.clone());
+    follower.restart_clean();
+    assert_eq!(follower.log().skipped_gaps(), []);
+    assert!(read_batches(follower, Offset::ZERO, END) == *batches);
+}
+
+#[test]
+fn many_gaps_are_attributed_to_compaction() {
+    let (_, batches) = leader();
+    let follower = &mut Fixture::new(small_config());
+    for batch in batches.chunks(2) {
+        copy(follower, &batch[..1]);
+    }
+    follower.flush();
+    follower.close_clean();
+    follower
+        .disk
+        .remove_file(&log_path().join("segment-list.deleted"))
+        .unwrap();
+    follower.open();
+    assert_eq!(follower.log().skipped_gaps(), []);
+    assert_eq!(follower.log().corrupt_ranges(), []);
+}
+
+#[test]
+fn truncation_into_a_gap_removes_the_empty_segment_after_it() {
+    let (_, batches) = leader();
+    let (follower, gap) = &mut copy_with_gap(&batches[..4]);
+    follower.crash_process();
+    let path = segment_path(gap.end.0, "log");
+    follower.disk.write_atomically(&path, b"").unwrap();
+    follower.open();
+    let now = follower.now;
+    follower.log().truncate_to(gap.start, now).unwrap();
+    copy(follower, &batches[2..]);
+    assert!(read_batches(follower, Offset::ZERO, END) == batches);
+    // The list is outdated.
+    assert!(!follower.log().reopen_skipped_gap(gap, BrokerId(2)).unwrap());
+    assert_eq!(follower.log().skipped_gaps(), []);
+}
