@@ -258,9 +258,10 @@ pub(crate) struct Assignment {
 pub(crate) type Assignments = BTreeMap<i32, Assignment>;
 
 /// The error for a topic whose ID is neither in its znode nor under `/highwater`.
-pub(super) const MISSING_TOPIC_ID: &str = "it has no \"topic_id\": Kafka before 2.8 or one of its tools \
-    wrote it. Copy the ID from a partition.metadata file of the topic, or remove the znode if the \
-    topic has no logs. Before an import, start the cluster once with Kafka 2.8 or later instead";
+pub(super) const MISSING_TOPIC_ID: &str = "it has no \"topic_id\": Kafka before 2.8 or one of \
+    its tools wrote it. Copy the ID from a partition.metadata file of the topic, or remove the \
+    znode if the topic has no logs. Before an import, start the cluster once with Kafka 2.8 or \
+    later instead";
 
 /// Reads `/brokers/topics/T`. The tools of Kafka before 2.8 drop the topic ID.
 pub(crate) fn read_topic(data: &[u8]) -> ParseResult<(Option<TopicId>, Assignments)> {
