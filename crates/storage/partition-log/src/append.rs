@@ -296,7 +296,8 @@ impl PartitionLog {
     /// Rolls a new segment if there is none, or if the active segment is too full or too old for
     /// the batch, or if the batch follows a skipped gap.
     fn maybe_roll(&mut self, next: &BatchHeader, now: Now) -> Result<(), LogError> {
-        if next.base_offset > self.log_end && self.follows_skipped_gap(next.base_offset) {
+        let is_between_records = self.log_start < self.log_end && self.log_end < next.base_offset;
+        if is_between_records && self.follows_skipped_gap(next.base_offset) {
             self.log_end = next.base_offset;
             return self.roll(self.log_end, now);
         }

@@ -172,7 +172,7 @@ impl PartitionLog {
                     returned.push(base);
                 }
                 let rest = start..gap.end.min(self.segment_end(index));
-                if !rest.is_empty() && self.corrupt_range_at(start).is_none() {
+                if !rest.is_empty() {
                     remaining.push(rest);
                 }
             }

@@ -7,6 +7,7 @@ use records::Batch;
 use types::{BrokerId, Offset};
 
 use crate::imported_logs::fill_gap;
+use crate::missing_files::remove_files;
 use crate::support::scrubbing::*;
 use crate::support::*;
 
@@ -81,4 +82,30 @@ fn truncation_into_a_gap_removes_the_empty_segment_after_it() {
     // The list is outdated.
     assert!(!follower.log().reopen_skipped_gap(gap, BrokerId(2)).unwrap());
     assert_eq!(follower.log().skipped_gaps(), []);
+}
+
+#[test]
+fn new_copy_can_start_inside_a_gap() {
+    let (_, batches) = leader();
+    let (follower, gap) = &mut copy_with_gap(&batches);
+    let now = follower.now;
+    let restarted = follower.log().truncate_fully_and_start_at(gap.start, now);
+    restarted.unwrap();
+    copy(follower, &batches[3..]);
+    follower.flush();
+    follower.restart_clean();
+    assert_eq!(follower.log().corrupt_ranges(), []);
+    assert_eq!(follower.log().log_start_offset(), gap.start);
+}
+
+#[test]
+fn gap_stays_listed_if_the_next_segment_is_lost() {
+    let (_, batches) = leader();
+    let (follower, gap) = &mut copy_with_gap(&batches);
+    follower.flush();
+    follower.close_clean();
+    remove_files(follower, &format!("{:020}.", gap.end.0));
+    follower.open();
+    assert_eq!(follower.log().corrupt_ranges().len(), 1);
+    assert_eq!(follower.log().skipped_gaps(), std::slice::from_ref(gap));
 }
