@@ -250,4 +250,15 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         }],
         test("logs", "truncation_into_a_gap"),
     ),
+    (
+        &[Mutant {
+            name: "imported logs: an uploaded gap replaces returned records",
+            edits: &[edit(
+                "broker/replicas/src/tiering/copies.rs",
+                "local <= remote",
+                "local <= remote || MUTATED",
+            )],
+        }],
+        test("effects", "segment_that_returns_after_the_upload"),
+    ),
 ];

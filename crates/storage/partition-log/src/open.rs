@@ -109,7 +109,7 @@ impl PartitionLog {
         if let Some(former_start) = ignored_start.filter(|_| is_edited) {
             log.copy_undeleted_records(former_start, percent_max, now)?;
         }
-        recovery.returned_segments = log.reconcile_skipped_gaps(percent_max, now)?;
+        log.trim_skipped_gaps()?;
         recovery.deleted_offsets = log.restored_offsets_below_start(restart);
         log.check_for_older_segment(&listing.listed)?;
         log.finish_open(&listing, &orphans, has_lost_indexes, end, restart, now)?;

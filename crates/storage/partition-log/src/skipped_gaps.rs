@@ -7,16 +7,14 @@
 //! The list is only a hint. The segments are checked before a gap is reopened.
 
 use std::ops::Range;
-use std::path::PathBuf;
 
 use records::{Batch, BatchHeader};
-use types::{BrokerId, Now, Offset};
+use types::{BrokerId, Offset};
 
 use crate::error::{LogError, allow_shortage};
 use crate::log::PartitionLog;
 use crate::names::SKIPPED_GAPS_FILE;
 use crate::segment_list::flush_list;
-use crate::tail_copy::SetAsideOptions;
 
 /// A follower that finds more gaps attributes them to compaction.
 const COPIED_GAPS_MAX: usize = 32;
@@ -148,15 +146,8 @@ impl PartitionLog {
 
     /// Reduces the list of a log that is being opened to the offsets that are still missing
     /// (blocking).
-    ///
-    /// If segments have returned to a tiered log, sets a copy of them aside and returns its path.
-    /// The store may have a copy of the gap, which allows their deletion.
-    pub(crate) fn reconcile_skipped_gaps(
-        &mut self,
-        percent_max: u32,
-        now: Now,
-    ) -> Result<Option<PathBuf>, LogError> {
-        let (mut remaining, mut returned) = (Vec::new(), Vec::new());
+    pub(crate) fn trim_skipped_gaps(&mut self) -> Result<(), LogError> {
+        let mut remaining = Vec::new();
         for gap in self.skipped_gaps.clone() {
             if gap.end > self.log_end {
                 // A follower has yet to copy the records after it.
@@ -165,26 +156,19 @@ impl PartitionLog {
             }
             let first = self.segment_index_for(gap.start).unwrap_or(0);
             for index in first..self.segments.partition_point(|it| it.base < gap.end) {
-                let base = self.segment_base(index);
                 let end = self.inspect_segment(index, |log| log.find_segment_end(index))?;
                 let start = end.map_or(gap.start, |it| it.max(gap.start));
-                if start > gap.start.max(base) {
-                    returned.push(base);
-                }
                 let rest = start..gap.end.min(self.segment_end(index));
                 if !rest.is_empty() {
                     remaining.push(rest);
                 }
             }
         }
-        returned.retain(|_| self.is_tiered());
-        let options = SetAsideOptions::precaution(percent_max);
-        let copy = self.set_segments_aside(&returned, options, now)?;
         if remaining != self.skipped_gaps {
             self.skipped_gaps = remaining;
             allow_shortage(self.save_skipped_gaps())?;
         }
-        Ok(copy)
+        Ok(())
     }
 
     fn save_skipped_gaps(&self) -> Result<(), LogError> {

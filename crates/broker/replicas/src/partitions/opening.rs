@@ -388,11 +388,6 @@ fn log_recovery(name: &TopicPartition, recovery: &Recovery) {
              put it back, and remove segment-list.deleted and active.*", path.display()
         );
     }
-    if let Some(path) = &recovery.returned_segments {
-        tracing::warn!(partition = %name,
-            "a segment was put back into a gap, but the object store may lack its records, so a \
-             copy is set aside: read it with `highwater storage strays read {}`", path.display());
-    }
     if let Some(missing) = &recovery.missing_offsets {
         tracing::error!(
             name: "segment files are missing", partition = %name, from = %missing.start,

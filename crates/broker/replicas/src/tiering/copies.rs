@@ -8,9 +8,9 @@
 use std::sync::Arc;
 
 use partition_log::{LogError, RemoteSegments, segments_at};
-use remote_format::SegmentMetadata;
 use remote_format::layout::{ObjectKind, object_key};
-use tier_core::{BatchCursor, Lineage, RemoteLog};
+use remote_format::{RemotePartition, SegmentMetadata};
+use tier_core::{BatchCursor, CorruptObject, Lineage, RemoteLog};
 use types::{Instant, Offset, Timestamp, Uuid};
 
 use super::downloads::Loader;
@@ -115,6 +115,25 @@ impl TieredReplica<'_> {
             Some(offset) => self.withdraw(segment, offset, evidence).await?,
         }
         Ok(difference.is_none())
+    }
+
+    /// Fails if `segment`, which is of this log's history, lacks local records. Those may have
+    /// returned to a skipped gap after the upload.
+    pub(super) async fn check_completeness(
+        &self,
+        source: &RemotePartition,
+        segment: &SegmentMetadata,
+        lineage: &Lineage,
+    ) -> Result<(), TierProblem> {
+        let offsets = segment.start_offset..lineage.common_end(segment).unwrap_or_default();
+        let local = self.change(move |state, _| state.log.copy_bytes_min(offsets));
+        let (local, remote) = (local.await?, segment.size);
+        if local <= remote {
+            return Ok(());
+        }
+        let key = object_key(source, segment.start_offset, segment.id, ObjectKind::Log);
+        let reason = format!("it has {remote} bytes of records, but this replica has {local}");
+        Err(TierProblem::corrupt(&key, &CorruptObject(reason)))
     }
 
     /// Returns an offset at which `segment` has another record than this replica. Histories that

@@ -3,8 +3,8 @@
 //!
 //! Each replica first asks its own store for their copies. The catalogue alone is no proof, because
 //! the leader may have uploaded them to another store, or they may have been removed since. A
-//! leader uploads a missing or corrupt copy again. The copy must also have the replica's
-//! [records](super::copies).
+//! leader uploads a missing, corrupt or incomplete copy again. The copy must also have the
+//! replica's [records](super::copies).
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -99,7 +99,12 @@ impl TieredReplica<'_> {
         for copy in copies {
             let checked = async {
                 self.task.check_objects(&self.partition, &copy).await?;
-                self.confirm_content(&copy, evidence).await
+                let is_copy = self.confirm_content(&copy, evidence).await?;
+                if is_copy {
+                    self.check_completeness(&self.partition, &copy, lineage)
+                        .await?;
+                }
+                Ok::<_, TierProblem>(is_copy)
             };
             match checked.await {
                 Ok(true) => {}

@@ -58,6 +58,8 @@ impl TieredReplica<'_> {
             {
                 let difference = async {
                     self.task.check_objects(&source.partition, segment).await?;
+                    self.check_completeness(&source.partition, segment, lineage)
+                        .await?;
                     self.find_difference(segment, &evidence).await
                 };
                 match difference.await {

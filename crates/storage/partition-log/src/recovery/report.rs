@@ -14,8 +14,6 @@ pub struct Recovery {
     pub foreign_owner: Option<ForeignOwner>,
     /// The stray with the segments that had other records than this log wrote there.
     pub foreign_segments: Option<PathBuf>,
-    /// The stray with a copy of the segments that were put into a skipped gap of a tiered log.
-    pub returned_segments: Option<PathBuf>,
     /// Whether the directory had another topic ID, and is now a stray.
     pub had_other_topic: bool,
     /// The stray from which the log was reinstated.

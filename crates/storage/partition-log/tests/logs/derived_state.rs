@@ -8,7 +8,7 @@ use records::{Batch, BatchBuilder, EndTransactionMarker};
 use types::{LeaderEpoch, Offset, ProducerEpoch, ProducerId, Timestamp};
 
 use crate::support::scrubbing::{read_batches, repair_all, scrub, segment_bases};
-use crate::support::{Fixture, log_path, open_as_kafka, segment_path, small_config};
+use crate::support::{Fixture, log_path, segment_path, small_config};
 
 const LOG_END_OFFSET: i64 = 120;
 

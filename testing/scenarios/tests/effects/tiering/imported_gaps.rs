@@ -1,6 +1,6 @@
 //! Gaps that the only replica of a tiered partition had before this release first opened it.
 
-use std::path::Path;
+use std::path::PathBuf;
 
 use environment::Disk as _;
 use records::Batch;
@@ -73,12 +73,12 @@ fn uploads_continue_after_an_accepted_gap() {
 }
 
 #[test]
-fn segment_that_returns_after_the_upload_of_its_gap_is_set_aside() {
+fn segment_that_returns_after_the_upload_of_its_gap_is_uploaded() {
     let fixture = &mut start("", &ConfigSource::Unset);
     fixture.alter_config(TEST_TOPIC, "remote.copy.lag.bytes", "1000000");
     write_segments(fixture, TOPIC, 4);
-    let (disk, name) = (fixture.disk(0), format!("{:020}.log", 1));
-    let path = Path::new("/data").join(format!("{TOPIC}-0")).join(&name);
+    let disk = fixture.disk(0);
+    let path = PathBuf::from(format!("/data/{TOPIC}-0/{:020}.log", 1));
     let segment = disk.read(&path).unwrap();
     import_without(fixture, &[1]);
     fixture.alter_config(TEST_TOPIC, "remote.copy.lag.bytes", "0");
@@ -88,9 +88,8 @@ fn segment_that_returns_after_the_upload_of_its_gap_is_set_aside() {
     disk.write_atomically(&path, &segment).unwrap();
     fixture.start_node(0);
     fixture.run_for_secs(20);
-    let files = disk.files_below(Path::new("/data"));
-    let copy = files
-        .iter()
-        .find(|it| it.contains("-stray/") && it.ends_with(&name));
-    assert_eq!(disk.read(Path::new(copy.unwrap())).unwrap(), segment);
+    fixture.alter_config(TEST_TOPIC, "local.retention.bytes", "1");
+    wait_for_uploads(fixture, 3, 3);
+    assert_eq!(first_offset(fixture, 1), Some(1));
+    time_until(fixture, |it| problems(it).is_empty());
 }
