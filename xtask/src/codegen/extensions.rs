@@ -4,7 +4,7 @@ use super::Files;
 
 /// The fields that are added to each message, and the text that follows them. Tags start at "HW" in
 /// ASCII, far above those that Kafka assigns.
-const FIELDS: [(&str, &str, &str); 11] = [
+const FIELDS: [(&str, &str, &str); 12] = [
     (
         "alter_partition",
         "  WaitsForElr bool 0+ tag=18519@0+\n",
@@ -32,6 +32,11 @@ const FIELDS: [(&str, &str, &str); 11] = [
         "fetch",
         "  HistoryStamp string 12+ tag=18519@12+ ignorable\n",
         END_OF_REQUEST,
+    ),
+    (
+        "fetch",
+        "      FollowsSkippedGap bool 12+ tag=18519@12+ ignorable\n",
+        "      AbortedTransactions ",
     ),
     ("offset_for_leader_epoch", REMOVAL_FIELDS, END_OF_REQUEST),
     (

@@ -84,8 +84,8 @@ pub(super) const CONSISTENCY: &[Mutant] = &[
             ),
             edit(
                 "broker/replicas/src/partitions/completeness.rs",
-                "if self.is_stale(now)? {",
-                "if !MUTATED && self.is_stale(now)? {",
+                "&& self.is_stale(now)?",
+                "&& !MUTATED && self.is_stale(now)?",
             ),
         ],
     },

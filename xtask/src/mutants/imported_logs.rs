@@ -210,9 +210,9 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         &[Mutant {
             name: "imported logs: a copied gap is not listed",
             edits: &[edit(
-                "storage/partition-log/src/skipped_gaps.rs",
-                "let is_compacted = self",
-                "let is_compacted = MUTATED || self",
+                "broker/replicas/src/partitions/follow.rs",
+                "|_| self.follows_skipped_gap",
+                "|_| self.follows_skipped_gap && !MUTATED",
             )],
         }],
         test("clusters", "replica_that_has_copied_a_gap"),
@@ -260,5 +260,38 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             )],
         }],
         test("effects", "segment_that_returns_after_the_upload"),
+    ),
+    (
+        &[Mutant {
+            name: "imported logs: a gap of compaction counts as skipped",
+            edits: &[edit(
+                "broker/replicas/src/fetcher/response.rs",
+                "data.follows_skipped_gap",
+                "data.follows_skipped_gap || MUTATED",
+            )],
+        }],
+        test("clusters", "gaps_of_former_compaction_are"),
+    ),
+    (
+        &[Mutant {
+            name: "imported logs: a reopened gap waits for its source",
+            edits: &[edit(
+                "storage/partition-log/src/skipped_gaps.rs",
+                "false, &[])",
+                "false, if MUTATED { &[types::BrokerId(3)] } else { &[] })",
+            )],
+        }],
+        test("clusters", "gap_is_skipped_again_if"),
+    ),
+    (
+        &[Mutant {
+            name: "imported logs: only a compacted topic can have missed deletions",
+            edits: &[edit(
+                "broker/replicas/src/partitions/completeness.rs",
+                "&& self.is_stale(now)?",
+                "&& (!MUTATED || self.settings.topic.cleanup_policy.compact) && self.is_stale(now)?",
+            )],
+        }],
+        test("clusters", "missed_a_tombstone_of_former"),
     ),
 ];

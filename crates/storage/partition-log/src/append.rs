@@ -143,7 +143,7 @@ impl PartitionLog {
         batches: &'a [Batch],
     ) -> Result<Vec<PreparedBatch<'a>>, LogError> {
         let mut expected = self.log_end;
-        let mut gaps = Vec::new();
+        let mut has_gap = false;
         let mut epoch = self
             .epochs()?
             .latest()
@@ -161,9 +161,7 @@ impl PartitionLog {
                     "the last offset of a batch is below its first".into(),
                 ));
             }
-            if header.base_offset > expected {
-                gaps.push(expected..header.base_offset);
-            }
+            has_gap |= header.base_offset > expected;
             expected = header.next_offset();
             // Legacy messages have no leader epoch.
             if batch.is_old_format() {
@@ -178,7 +176,9 @@ impl PartitionLog {
             }
             epoch = header.leader_epoch;
         }
-        self.record_copied_gaps(batches, &gaps)?;
+        if has_gap {
+            self.mark_compacted()?;
+        }
         let prepared = batches.iter().map(|it| PreparedBatch::new(it, None));
         Ok(prepared.collect())
     }

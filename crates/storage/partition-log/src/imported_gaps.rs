@@ -160,7 +160,7 @@ impl PartitionLog {
         if !offsets.is_empty() {
             match gap.is_compacted {
                 true => self.mark_compacted()?,
-                false => self.add_skipped_gaps(std::slice::from_ref(&offsets))?,
+                false => self.add_skipped_gap(offsets.clone())?,
             }
             self.skip_offsets(&offsets)?;
         }

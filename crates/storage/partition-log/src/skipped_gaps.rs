@@ -2,22 +2,19 @@
 //!
 //! Their records may still return on one replica, from a backup or on a disk that was absent. The
 //! log therefore lists these gaps and keeps each between two segments, where it can be filled. A
-//! follower that copies a gap does the same, unless the batches show that compaction has left it.
+//! follower does the same with the gaps that its leader lists. The batches alone cannot tell those
+//! from the gaps of compaction, which must never be filled.
 //!
 //! The list is only a hint. The segments are checked before a gap is reopened.
 
 use std::ops::Range;
 
-use records::{Batch, BatchHeader};
-use types::{BrokerId, Offset};
+use types::Offset;
 
 use crate::error::{LogError, allow_shortage};
 use crate::log::PartitionLog;
 use crate::names::SKIPPED_GAPS_FILE;
 use crate::segment_list::flush_list;
-
-/// A follower that finds more gaps attributes them to compaction.
-const COPIED_GAPS_MAX: usize = 32;
 
 impl PartitionLog {
     /// Returns the skipped gaps that can still be filled, in ascending order. After compaction,
@@ -35,15 +32,12 @@ impl PartitionLog {
             .collect()
     }
 
-    /// Turns `gap` into an imported gap again, because `source` has some of its records (blocking).
+    /// Turns `gap` into an imported gap again, because a replica has some of its records (blocking).
+    /// No replica has to respond before it is accepted again, so reads do not depend on that one.
     /// Returns `false` if it is no longer a skipped gap.
     ///
     /// Fails with [`LogError::Corrupt`] if the segment before the gap must be repaired first.
-    pub fn reopen_skipped_gap(
-        &mut self,
-        gap: &Range<Offset>,
-        source: BrokerId,
-    ) -> Result<bool, LogError> {
+    pub fn reopen_skipped_gap(&mut self, gap: &Range<Offset>) -> Result<bool, LogError> {
         if self.files.is_closed() {
             return Err(LogError::Closed);
         }
@@ -59,7 +53,7 @@ impl PartitionLog {
         let is_reopened = kept.end <= gap.start && gap.end <= end;
         if is_reopened {
             self.remove_markers(index, kept.bytes)?;
-            self.mark_imported_gap(kept.end, false, &[source]);
+            self.mark_imported_gap(kept.end, false, &[]);
             self.save_corrupt_ranges()?;
             flush_list(self.rewrite_segment_list()?)?;
         }
@@ -79,11 +73,10 @@ impl PartitionLog {
         self.skipped_gaps.iter().any(|it| it.end == offset)
     }
 
-    /// Adds gaps to the list, and marks the log as compacted (blocking).
-    pub(crate) fn add_skipped_gaps(&mut self, gaps: &[Range<Offset>]) -> Result<(), LogError> {
-        self.ensure_directory()?;
+    /// Adds a gap to the list, and marks the log as compacted (blocking).
+    pub(crate) fn add_skipped_gap(&mut self, gap: Range<Offset>) -> Result<(), LogError> {
         let before = self.skipped_gaps.clone();
-        self.skipped_gaps.extend_from_slice(gaps);
+        self.skipped_gaps.push(gap);
         self.skipped_gaps.sort_by_key(|it| it.start);
         self.skipped_gaps.dedup_by(|next, previous| {
             let is_adjacent = next.start <= previous.end;
@@ -99,36 +92,13 @@ impl PartitionLog {
         self.mark_compacted()
     }
 
-    /// Records the `gaps` before `batches`, which a follower is about to append (blocking, if there
-    /// are any).
-    pub(crate) fn record_copied_gaps(
-        &mut self,
-        batches: &[Batch],
-        gaps: &[Range<Offset>],
-    ) -> Result<(), LogError> {
-        let has_list = !self.skipped_gaps.is_empty();
-        if gaps.is_empty() && !has_list {
-            return Ok(());
-        }
-        let lacks_records =
-            |it: &BatchHeader| it.next_offset() - it.base_offset > i64::from(it.record_count);
-        let new = Vec::from_iter(gaps.iter().filter(|it| !self.is_skipped(it)).cloned());
-        let is_compacted = self.config.compacted
-            || self.was_cleaned() && !has_list
-            || !new.is_empty() && self.skipped_gaps.len() + new.len() > COPIED_GAPS_MAX
-            || new.first().is_some_and(|it| it.start <= self.log_start)
-            || (batches.iter()).any(|it| !it.is_old_format() && lacks_records(it.header()));
-        if !is_compacted && !new.is_empty() {
-            return self.add_skipped_gaps(&new);
-        }
-        if is_compacted && has_list {
-            self.write_contiguous_start(self.active_segment_base())?;
-            self.skipped_gaps.clear();
-            self.save_skipped_gaps()?;
-        }
-        match gaps.is_empty() {
+    /// Notes that the leader skips the offsets from the log end offset to `end`, where the next
+    /// batch starts (blocking).
+    pub fn copy_skipped_gap(&mut self, end: Offset) -> Result<(), LogError> {
+        let gap = self.log_end..end;
+        match gap.is_empty() || self.log_start == self.log_end || self.is_skipped(&gap) {
             true => Ok(()),
-            false => self.mark_compacted(),
+            false => self.add_skipped_gap(gap),
         }
     }
 

@@ -3,6 +3,8 @@
 use std::path::Path;
 
 use environment::Disk;
+use environment_sim::Crash;
+use records::Batch;
 use scenarios::{Fixture, seeds};
 
 use crate::imported_gaps::{
@@ -10,7 +12,8 @@ use crate::imported_gaps::{
     start_and_crash_at_random, start_members, write_segments,
 };
 use crate::one_partition::{
-    TOPIC, assert_replicas_serve, put, segment_path, start_seeded_partition,
+    TOPIC, assert_replicas_serve, partition_dir, partition_files, put, restart_with, segment_path,
+    set_cleanup_policy, start_partition, start_seeded_partition, stored_values,
 };
 
 /// The segments that an operator has saved, by base offset.
@@ -119,6 +122,52 @@ fn removed_log_is_kept_if_the_leader_skips_its_records() {
     fixture.reassign(TOPIC, &[1, 2, 3]);
     fixture.run_for_secs(40);
     assert_replicas_serve(fixture, &KEYS);
+}
+
+#[test]
+fn gap_is_skipped_again_if_its_source_fails() {
+    let (fixture, backup) = &mut skip_gap(&[1, 2, 3], &[1]);
+    fixture.stop_node(2);
+    backup.put_back(fixture, 2, &[1]);
+    fixture.start_node(2);
+    let ranges = partition_dir().join("damaged-ranges");
+    fixture.wait_until("a reopened gap", |it| it.disk(0).exists(&ranges));
+    fixture.cluster.crash(2, Crash::Process);
+    fixture.run_for_secs(40);
+    assert_gap_is_closed(fixture);
+    assert_eq!(stored_values(fixture, 0).len(), WITHOUT_SECOND.len());
+    start_members(fixture, &[2]);
+    assert_replicas_serve(fixture, &KEYS);
+}
+
+/// Only the leader has compacted the log before the topic's policy changes.
+#[test]
+fn gaps_of_former_compaction_are_neither_listed_nor_filled() {
+    let fixture = &mut start_partition(&[1, 3], &[]);
+    restart_with(fixture, 2, "log.cleaner.enable=false\n");
+    for key in ["a", "b", "b", "c", "d"] {
+        put(fixture, key, Some("value"));
+    }
+    fixture.run_for_secs(10);
+    set_cleanup_policy(fixture, "delete");
+    fixture.reassign(TOPIC, &[2, 3]);
+    fixture.run_for_secs(40);
+    for member in [1, 2] {
+        let offsets = batch_offsets(fixture, member);
+        assert_eq!(offsets.contains(&1), member == 2, "{member}: {offsets:?}");
+    }
+    fixture.reassign(TOPIC, &[2]);
+    fixture.run_for_secs(120);
+    assert!(!has_stray(fixture, 0) && !has_stray(fixture, 2));
+}
+
+fn batch_offsets(fixture: &Fixture, member: usize) -> Vec<i64> {
+    let mut files = partition_files(fixture, member);
+    files.retain(|path, _| path.extension().is_some_and(|it| it == "log"));
+    let batches = files
+        .into_values()
+        .flat_map(|it| Batch::split_stored(it.into()));
+    Vec::from_iter(batches.map(|it| it.expect("a valid batch").header().base_offset.0))
 }
 
 /// Puts random segments back on each replica, and then starts and crashes the brokers at random.

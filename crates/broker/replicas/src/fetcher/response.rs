@@ -384,5 +384,6 @@ fn validate_partition_data(
         batches,
         high_watermark: Offset(data.high_watermark),
         log_start: Offset(data.log_start_offset),
+        follows_skipped_gap: data.follows_skipped_gap,
     })
 }

@@ -16,10 +16,8 @@ use super::{FetchedData, PartitionState};
 /// consistent with that leader's log.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Completeness {
-    /// Nothing has been fetched yet.
+    /// The replica has not caught up with its current leader yet.
     Unchecked,
-    /// The replica is catching up, and its last record is older than `delete.retention.ms`.
-    Stale,
     /// No difference is known.
     Complete,
     /// The log must be copied from the leader again.
@@ -78,27 +76,23 @@ impl PartitionState {
         if self.log.log_start_offset() == self.log.log_end_offset() {
             self.completeness = Completeness::Complete;
         }
-        if self.completeness == Completeness::Unchecked {
-            self.completeness = if self.is_stale(now)? {
-                Completeness::Stale
-            } else {
-                Completeness::Complete
-            };
-        }
-        if self.completeness == Completeness::Stale
-            && has_compaction_gaps(self.log.log_end_offset(), &fetched.batches)
+        // The current policy does not matter, because the topic may have been compacted earlier.
+        let from = (fetched.skipped_gap_end()).unwrap_or(self.log.log_end_offset());
+        if self.completeness == Completeness::Unchecked
+            && has_compaction_gaps(from, &fetched.batches)
+            && self.is_stale(now)?
         {
             self.completeness = Completeness::Differs(CopyReason::MissedDeletions);
         }
         Ok(self.completeness != Completeness::Differs(CopyReason::MissedDeletions))
     }
 
+    /// Returns whether tombstones that follow the log's last record may have expired.
     fn is_stale(&mut self, now: Now) -> Result<bool, LogError> {
-        let topic = &self.settings.topic;
-        if !topic.cleanup_policy.compact {
-            return Ok(false);
-        }
-        let expired = now.wall.0.saturating_sub(topic.delete_retention_ms);
+        let expired = now
+            .wall
+            .0
+            .saturating_sub(self.settings.topic.delete_retention_ms);
         let newest = self.log.newest_timestamp()?;
         Ok(newest.is_some_and(|newest| newest.0 < expired || newest > now.wall))
     }
@@ -118,7 +112,7 @@ impl PartitionState {
             if self.log.is_incomplete() {
                 self.log.finish_copy()?;
             }
-            if self.completeness == Completeness::Stale {
+            if self.completeness == Completeness::Unchecked {
                 self.completeness = Completeness::Complete;
             }
         }

@@ -64,9 +64,17 @@ pub(crate) struct FetchedData {
     pub(crate) batches: Vec<Batch>,
     pub(crate) high_watermark: Offset,
     pub(crate) log_start: Offset,
+    /// See [`super::ReadOutcome::follows_skipped_gap`].
+    pub(crate) follows_skipped_gap: bool,
 }
 
 impl FetchedData {
+    /// Returns the end of the skipped gap before the batches, if there is one.
+    pub(super) fn skipped_gap_end(&self) -> Option<Offset> {
+        let first = self.batches.first().filter(|_| self.follows_skipped_gap);
+        first.map(|it| it.header().base_offset)
+    }
+
     /// Returns the batches to append, after checking their leader epochs, which the checksum does
     /// not cover. If there is an offset gap before the last batch, that batch is fetched again, so
     /// that the leader confirms the gap.
@@ -359,9 +367,13 @@ impl PartitionState {
             return Ok(ActionResult::Retry);
         }
         let start_before = self.log.log_start_offset();
-        let appended =
-            self.log
-                .append_by_segment(fetched.batches_to_append()?, fetched.high_watermark, now);
+        let batches = fetched.batches_to_append()?;
+        let appended = (fetched.skipped_gap_end())
+            .map_or(Ok(()), |end| self.log.copy_skipped_gap(end))
+            .and_then(|()| {
+                self.log
+                    .append_by_segment(batches, fetched.high_watermark, now)
+            });
         let end = self.log.log_end_offset();
         if end > self.replica.offsets().log_end {
             *replica_effects = self.replica.on_appended(now.instant, end, brokers);

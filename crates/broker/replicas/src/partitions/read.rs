@@ -72,6 +72,8 @@ pub struct ReadOutcome {
     pub remote: Option<Box<RemoteRead>>,
     /// See [`replica_core::Replica::leads_minimum_isr`].
     pub leads_minimum_isr: bool,
+    /// Whether a follower has fetched at a gap that this log skips, and that may be filled later.
+    pub follows_skipped_gap: bool,
 }
 
 /// The part of a [`ReadOutcome`] that comes from the log.
@@ -81,6 +83,7 @@ struct ReadBatches {
     aborted: Vec<AbortedTransaction>,
     reached_limit: bool,
     remote: Option<Box<RemoteRead>>,
+    follows_skipped_gap: bool,
 }
 
 #[derive(Debug)]
@@ -231,6 +234,7 @@ impl PartitionState {
         Ok(ReadOutcome {
             reached_limit: read.reached_limit,
             remote: read.remote,
+            follows_skipped_gap: read.follows_skipped_gap,
             ..self.build_outcome(read.records, None, read.aborted)
         })
     }
@@ -283,18 +287,22 @@ impl PartitionState {
                 .verify_read(request.offset, request.max_bytes as u64)
                 .map_err(ReadFailure::Log)?;
         }
-        let bytes_max = match request.reader {
+        let (mut bytes_max, mut up_to, mut follows_skipped_gap) =
+            (request.max_bytes as u64, end, false);
+        if matches!(request.reader, Reader::Follower(_)) {
             // A Kafka follower stops for good at a response that is larger than a segment.
-            Reader::Follower(_) => self
-                .log
-                .config()
-                .segment_bytes
-                .min(request.max_bytes as u64),
-            Reader::Consumer(_) => request.max_bytes as u64,
-        };
+            bytes_max = bytes_max.min(self.log.config().segment_bytes);
+            // A response can mark only the gap before its first batch.
+            for gap in self.log.skipped_gaps() {
+                follows_skipped_gap |= gap.contains(&request.offset);
+                if gap.start > request.offset {
+                    up_to = up_to.min(gap.start);
+                }
+            }
+        }
         let read = self.log.read(&LogRead {
             from: request.offset,
-            up_to: end,
+            up_to,
             bytes_max,
             at_least_one: request.min_one_batch,
         });
@@ -308,7 +316,7 @@ impl PartitionState {
             (self.log.protect_offsets(offsets)).map_err(ReadFailure::Log)?;
         }
         let records = read.records;
-        let reached_limit = !read.reached_end || records.len() >= bytes_max;
+        let reached_limit = !read.reached_end || up_to < end || records.len() >= bytes_max;
         let mut aborted = Vec::new();
         if isolation == Isolation::ReadCommitted && !records.is_empty() {
             let lookup = self
@@ -321,6 +329,7 @@ impl PartitionState {
             aborted,
             reached_limit,
             remote: None,
+            follows_skipped_gap,
         })
     }
 
@@ -342,6 +351,7 @@ impl PartitionState {
             reached_limit: false,
             remote: None,
             leads_minimum_isr: self.replica.leads_minimum_isr(),
+            follows_skipped_gap: false,
         }
     }
 

@@ -61,7 +61,7 @@ impl PartitionLog {
         }
     }
 
-    pub(crate) fn write_contiguous_start(&self, offset: Offset) -> Result<(), LogError> {
+    fn write_contiguous_start(&self, offset: Offset) -> Result<(), LogError> {
         let path = self.files.path(&name());
         let file = self.files.disk().open(&path, OpenMode::Truncate);
         let written = file.and_then(|it| it.write_all_at(&[format!("{offset}\n").as_bytes()], 0));

@@ -3,7 +3,7 @@
 use environment::Disk as _;
 use partition_log::TransactionOutcomes;
 use records::{BatchBuilder, EndTransactionMarker};
-use types::{BrokerId, Offset, ProducerEpoch, ProducerId, Timestamp};
+use types::{Offset, ProducerEpoch, ProducerId, Timestamp};
 
 use crate::derived_state::{aborted_transactions, append, producers};
 use crate::imported_logs::{fill_gap, import_without};
@@ -168,7 +168,7 @@ fn reopened_gap_includes_the_offsets_of_the_new_markers() {
     assert_eq!(markers.unwrap(), Some(1));
     let skipped = log.skipped_gaps().remove(0);
     assert_eq!(skipped, gap.start.next()..gap.end);
-    assert!(log.reopen_skipped_gap(&skipped, BrokerId(2)).unwrap());
+    assert!(log.reopen_skipped_gap(&skipped).unwrap());
     fixture.crash_process();
     fixture.open();
     assert!(

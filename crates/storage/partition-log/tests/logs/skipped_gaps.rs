@@ -4,7 +4,7 @@ use std::ops::Range;
 
 use environment::Disk as _;
 use records::Batch;
-use types::{BrokerId, Offset};
+use types::Offset;
 
 use crate::imported_logs::fill_gap;
 use crate::missing_files::remove_files;
@@ -28,8 +28,13 @@ fn copy(follower: &mut Fixture, batches: &[Batch]) {
 /// Copies `batches` without the third one, and returns its offsets.
 fn copy_with_gap(batches: &[Batch]) -> (Fixture, Range<Offset>) {
     let mut follower = Fixture::new(small_config());
-    copy(&mut follower, &[&batches[..2], &batches[3..]].concat());
     let header = batches[2].header();
+    copy(&mut follower, &batches[..2]);
+    follower
+        .log()
+        .copy_skipped_gap(header.next_offset())
+        .unwrap();
+    copy(&mut follower, &batches[3..]);
     (follower, header.base_offset..header.next_offset())
 }
 
@@ -42,29 +47,11 @@ fn copied_gap_can_be_filled_after_a_crash() {
     let log = follower.log();
     assert_eq!(log.corrupt_ranges(), []);
     assert_eq!(log.skipped_gaps(), std::slice::from_ref(gap));
-    assert!(log.reopen_skipped_gap(gap, BrokerId(2)).unwrap());
+    assert!(log.reopen_skipped_gap(gap).unwrap());
     fill_gap(follower, leader, gap.clone());
     follower.restart_clean();
     assert_eq!(follower.log().skipped_gaps(), []);
     assert!(read_batches(follower, Offset::ZERO, END) == *batches);
-}
-
-#[test]
-fn many_gaps_are_attributed_to_compaction() {
-    let (_, batches) = leader();
-    let follower = &mut Fixture::new(small_config());
-    for batch in batches.chunks(2) {
-        copy(follower, &batch[..1]);
-    }
-    follower.flush();
-    follower.close_clean();
-    follower
-        .disk
-        .remove_file(&log_path().join("segment-list.deleted"))
-        .unwrap();
-    follower.open();
-    assert_eq!(follower.log().skipped_gaps(), []);
-    assert_eq!(follower.log().corrupt_ranges(), []);
 }
 
 #[test]
@@ -80,7 +67,7 @@ fn truncation_into_a_gap_removes_the_empty_segment_after_it() {
     copy(follower, &batches[2..]);
     assert!(read_batches(follower, Offset::ZERO, END) == batches);
     // The list is outdated.
-    assert!(!follower.log().reopen_skipped_gap(gap, BrokerId(2)).unwrap());
+    assert!(!follower.log().reopen_skipped_gap(gap).unwrap());
     assert_eq!(follower.log().skipped_gaps(), []);
 }
 

@@ -97,6 +97,7 @@ impl PartitionRead {
             last_stable_offset: outcome.last_stable_offset.0,
             log_start_offset: outcome.log_start.0,
             preferred_read_replica: outcome.preferred_read_replica.unwrap_or(BrokerId::NONE).0,
+            follows_skipped_gap: outcome.follows_skipped_gap,
             // Null unless the isolation level is `read_committed`.
             aborted_transactions: None,
             records: Some(outcome.records),

@@ -329,8 +329,8 @@ impl Replicas {
                     "no available copy of an imported log has these offsets, so reads skip them: \
                      they were compacted, or their segments were removed");
                 self.on_repair_progress(cx, &hosted);
-                // A replica that the comparison did not need may have joined the ISR meanwhile.
-                self.schedule_gap_search(cx, key);
+                // An ISR member that has not responded may have the records.
+                self.repeat_gap_search(cx, key);
                 return self.repair_now(cx);
             }
             Ok(None) => {}

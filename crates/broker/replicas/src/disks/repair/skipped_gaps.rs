@@ -44,9 +44,14 @@ impl Search {
 }
 
 impl Replicas {
-    /// Schedules a search for a partition whose ISR or gaps may have changed.
+    /// Schedules a search for a partition that has changed.
     pub(crate) fn schedule_gap_search(&self, cx: &mut Context<'_>, key: PartitionKey) {
         self.search_after(cx, key, BACKOFF_MIN);
+    }
+
+    /// Schedules a search that follows an unsuccessful one, or an acceptance.
+    pub(super) fn repeat_gap_search(&self, cx: &mut Context<'_>, key: PartitionKey) {
+        self.search_after(cx, key, BACKOFF_MAX);
     }
 
     fn search_after(&self, cx: &mut Context<'_>, key: PartitionKey, delay: Duration) {
@@ -60,12 +65,9 @@ impl Replicas {
         let (image, local) = (self.shared.image.load(), self.shared.id);
         let keys = std::mem::take(&mut *locked(&self.repairs.unsearched));
         for (topic_id, index) in keys {
-            // A replica that is still copying may yet find that its gaps are due to compaction.
             let partition = image.partition(topic_id, index);
-            let Some(partition) = partition.filter(|it| it.in_sync.contains(&local)) else {
-                continue;
-            };
-            let Some(hosted) = self.partitions.get(topic_id, index) else {
+            let Some((partition, hosted)) = partition.zip(self.partitions.get(topic_id, index))
+            else {
                 continue;
             };
             let gaps = hosted.lock().log.skipped_gaps();
@@ -84,7 +86,7 @@ impl Replicas {
         let Some(gap) = search.gaps.pop() else { return };
         let key = (search.hosted.topic_id, search.hosted.name.partition);
         let Some(to) = self.repair_target(search.source) else {
-            return self.search_after(cx, key, BACKOFF_MAX);
+            return self.repeat_gap_search(cx, key);
         };
         let request = repair_request(key, gap.start, FETCH_BYTES_MAX);
         self.calls
@@ -96,7 +98,7 @@ impl Replicas {
                     }),
                     Some(false) => replicas.continue_search(cx, search),
                     None => {
-                        replicas.search_after(cx, key, BACKOFF_MAX);
+                        replicas.repeat_gap_search(cx, key);
                         if result.is_ok() {
                             replicas.continue_search(cx, search);
                         }
@@ -111,7 +113,7 @@ impl Replicas {
         if self.replica_to_repair(key, hosted.serial).is_none() {
             return;
         }
-        let reopened = hosted.lock().log.reopen_skipped_gap(gap, *source);
+        let reopened = hosted.lock().log.reopen_skipped_gap(gap);
         match reopened {
             Ok(true) => tracing::info!(partition = %hosted.name, from = %gap.start,
                 up_to = %gap.end, %source,
@@ -121,7 +123,7 @@ impl Replicas {
             Err(error) => {
                 tracing::warn!(partition = %hosted.name, from = %gap.start, %source, %error,
                     "cannot fill a skipped gap from another replica yet");
-                self.search_after(cx, key, BACKOFF_MAX);
+                self.repeat_gap_search(cx, key);
             }
         }
         if hosted.needs_repair() {

@@ -559,6 +559,8 @@ pub mod response {
         pub current_leader: LeaderIdAndEpoch,
         /// `SnapshotId`, SnapshotId, versions 12+, tag 2.
         pub snapshot_id: SnapshotId,
+        /// `FollowsSkippedGap`, bool, versions 12+, tag 18519, ignorable.
+        pub follows_skipped_gap: bool,
         /// `AbortedTransactions`, array of AbortedTransaction, versions 4+, nullable 4+, ignorable.
         pub aborted_transactions: Option<Vec<AbortedTransaction>>,
         /// `PreferredReadReplica`, int32, versions 11+, default -1.
@@ -578,6 +580,7 @@ pub mod response {
                 diverging_epoch: Default::default(),
                 current_leader: Default::default(),
                 snapshot_id: Default::default(),
+                follows_skipped_gap: false,
                 aborted_transactions: Some(Default::default()),
                 preferred_read_replica: -1,
                 records: None,
@@ -613,6 +616,10 @@ pub mod response {
                         0 => value.diverging_epoch = EpochEndOffset::read(reader, version)?,
                         1 => value.current_leader = LeaderIdAndEpoch::read(reader, version)?,
                         2 => value.snapshot_id = SnapshotId::read(reader, version)?,
+                        18519 => {
+                            value.follows_skipped_gap =
+                                reader.bool("PartitionData.FollowsSkippedGap")?
+                        }
                         _ => tags.skip(reader)?,
                     }
                 }
@@ -665,6 +672,11 @@ pub mod response {
                 if self.snapshot_id != SnapshotId::default() {
                     let start = writer.begin_tag(&count, 2);
                     self.snapshot_id.write(writer, version)?;
+                    writer.end_tag(start);
+                }
+                if self.follows_skipped_gap {
+                    let start = writer.begin_tag(&count, 18519);
+                    writer.bool(self.follows_skipped_gap);
                     writer.end_tag(start);
                 }
             }
