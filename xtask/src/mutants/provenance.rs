@@ -58,8 +58,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
                 name: "a foreign claim gets no response",
                 edits: &[edit(
                     "broker/tier-core/src/claims.rs",
-                    "&& has_foreign {",
-                    "&& has_foreign && !MUTATED {",
+                    "foreign.iter().all(is_new)",
+                    "foreign.iter().all(is_new) && !MUTATED",
                 )],
             },
             Mutant {

@@ -80,12 +80,11 @@ pub enum Ownership {
 }
 
 /// The progress of one leader's claim.
-#[derive(Clone, Copy, Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub struct Claimant {
     stored_at: Option<Instant>,
-    has_seen_foreign: bool,
-    /// The number of foreign takeovers in the last listing.
-    seen_takeovers: usize,
+    /// The foreign claims in the last listing.
+    seen: Vec<Uuid>,
 }
 
 impl Claimant {
@@ -97,14 +96,12 @@ impl Claimant {
         interval: Duration,
     ) -> Ownership {
         let has_foreign = !foreign.is_empty();
+        let seen = std::mem::replace(&mut self.seen, foreign.to_vec());
+        let is_new = |id: &Uuid| !seen.contains(id);
         // A copy of the running cluster knows the current claim, so only a new one can stop it.
-        if !std::mem::replace(&mut self.has_seen_foreign, has_foreign) && has_foreign {
-            self.stored_at = None;
-        }
         // So does a cluster that takes over. Responding to every claim would never end.
-        let is_takeover = |id: &&Uuid| id.0.starts_with(TAKEOVER_PREFIX);
-        let takeovers = foreign.iter().filter(is_takeover).count();
-        if std::mem::replace(&mut self.seen_takeovers, takeovers) < takeovers {
+        let is_new_takeover = |id: &Uuid| is_new(id) && id.0.starts_with(TAKEOVER_PREFIX);
+        if has_foreign && foreign.iter().all(is_new) || foreign.iter().any(is_new_takeover) {
             self.stored_at = None;
         }
         let delay = interval.saturating_mul(UNCONTESTED_INTERVALS);
@@ -136,6 +133,17 @@ mod tests {
             claimant.on_listing(now, &[], Duration::from_secs(30))
         });
         assert_eq!(results, [Ownership::Exclusive, Ownership::NeedsClaim]);
+    }
+
+    #[test]
+    fn takeover_that_replaces_another_is_contested() {
+        let mut claimant = Claimant::default();
+        let [first, second] = [1, 2].map(|it| Claims::takeover_id(Uuid::from_u128(it)));
+        let results = [first, first, second, second].map(|id| {
+            claimant.on_claim_stored(Instant(0));
+            claimant.on_listing(Instant(0), &[id], Duration::from_secs(30)) == Ownership::NeedsClaim
+        });
+        assert_eq!(results, [true, false, true, false]);
     }
 
     #[test]
