@@ -145,7 +145,6 @@ pub(super) fn drain(
     apply_change(cluster, ConfigChange::Append(key, broker.to_string()))?;
     let text = if command.wait {
         let drains = wait::wait_for(Goal::Drain(broker), cluster)?.drains;
-        warn_about_kept_records(cluster, broker);
         let drain = drains.iter().find(|it| it.broker == broker);
         describe_empty_broker(drain.expect("the wait ends when the status lists the drain"))
     } else {
@@ -158,6 +157,7 @@ pub(super) fn drain(
             preview.summarize()
         )
     };
+    warn_about_kept_records(cluster, broker);
     let value = json!({"broker": broker, "done": command.wait, "plan": preview.as_json()});
     output.print_result(&text, &value)
 }
