@@ -109,9 +109,8 @@ const REMOVAL_FIELDS: &str = "      EndOffset int64 4+ tag=18519@4+ default=-1 i
 ";
 
 const EPOCH_END_FIELDS: &str = "      LogStartOffset int64 4+ tag=18519@4+ ignorable
-      SkippedGaps []SkippedGap 4+ tag=18520@4+ ignorable
-        StartOffset int64 4+
-        EndOffset int64 4+
+      SizeStartOffset int64 4+ tag=18520@4+ default=-1 ignorable
+      SizeBytes int64 4+ tag=18521@4+ default=-1 ignorable
 ";
 
 /// The APIs in which controllers compare their logs, with their first flexible versions.

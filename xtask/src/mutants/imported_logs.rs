@@ -219,11 +219,11 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
     ),
     (
         &[Mutant {
-            name: "imported logs: a removal ignores the skipped gaps",
+            name: "imported logs: a removal ignores the leader's gaps",
             edits: &[edit(
                 "broker/replicas/src/partitions/removal.rs",
-                "if log.filled_gap.is_none()",
-                "if (log.filled_gap.is_none() || MUTATED)",
+                "if self.is_larger(&log, result)",
+                "if !MUTATED && self.is_larger(&log, result)",
             )],
         }],
         test("clusters", "removed_log_is_kept_if_the_leader_skips"),
@@ -289,7 +289,7 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             edits: &[edit(
                 "broker/replicas/src/partitions/completeness.rs",
                 "&& self.is_stale(now)?",
-                "&& (!MUTATED || self.settings.topic.cleanup_policy.compact) && self.is_stale(now)?",
+                "&& (!MUTATED || self.log.config().compacted) && self.is_stale(now)?",
             )],
         }],
         test("clusters", "missed_a_tombstone_of_former"),

@@ -107,8 +107,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "removed: a reused epoch confirms a log",
             edits: &[edit(
                 "broker/broker/src/records/offset_for_leader_epoch.rs",
-                "it == crc",
-                "it == crc || MUTATED",
+                "it != crc",
+                "it != crc && !MUTATED",
             )],
         }],
         Finder::Test {

@@ -21,6 +21,27 @@ pub struct RangeStats {
 }
 
 impl PartitionLog {
+    /// Returns the size of the local batches in `offsets`, which is the same for every complete
+    /// copy of them. Returns `None` if the log is corrupt or was cleaned. Reads only a few headers.
+    pub fn comparable_bytes(&mut self, offsets: Range<Offset>) -> Result<Option<u64>, LogError> {
+        if self.cleaned_end() > Offset::ZERO || !self.corrupt_ranges.is_empty() {
+            return Ok(None);
+        }
+        let [start, end] = [offsets.start, offsets.end].map(|it| it.max(self.log_start));
+        match (self.bytes_before(start), self.bytes_before(end)) {
+            (Ok(start), Ok(end)) => Ok(Some(end.saturating_sub(start))),
+            (Err(LogError::Corrupt { .. }), _) | (_, Err(LogError::Corrupt { .. })) => Ok(None),
+            (Err(error), _) | (_, Err(error)) => Err(error),
+        }
+    }
+
+    fn bytes_before(&mut self, offset: Offset) -> Result<u64, LogError> {
+        let location = self.locate(offset)?;
+        let (index, position) =
+            location.map_or((self.segments.len(), 0), |it| (it.segment, it.position));
+        Ok(position + self.segments[..index].iter().map(|it| it.size).sum::<u64>())
+    }
+
     /// Reads the batch headers in `range` from disk and summarizes them. Fails on corruption that
     /// was not known before.
     pub fn range_stats(&mut self, range: Range<Offset>) -> Result<RangeStats, LogError> {

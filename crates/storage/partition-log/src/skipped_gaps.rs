@@ -32,9 +32,9 @@ impl PartitionLog {
             .collect()
     }
 
-    /// Turns `gap` into an imported gap again, because a replica has some of its records (blocking).
-    /// No replica has to respond before it is accepted again, so reads do not depend on that one.
-    /// Returns `false` if it is no longer a skipped gap.
+    /// Turns `gap` into an imported gap again, because a replica has some of its records
+    /// (blocking). No replica has to respond before it is accepted again, so reads do not depend on
+    /// that one. Returns `false` if it is no longer a skipped gap.
     ///
     /// Fails with [`LogError::Corrupt`] if the segment before the gap must be repaired first.
     pub fn reopen_skipped_gap(&mut self, gap: &Range<Offset>) -> Result<bool, LogError> {

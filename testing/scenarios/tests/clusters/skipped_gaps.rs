@@ -13,7 +13,7 @@ use crate::imported_gaps::{
 };
 use crate::one_partition::{
     TOPIC, assert_replicas_serve, partition_dir, partition_files, put, restart_with, segment_path,
-    set_cleanup_policy, start_partition, start_seeded_partition, stored_values,
+    set_cleanup_policy, start_partition, start_seeded_partition, stored_values, write_file,
 };
 
 /// The segments that an operator has saved, by base offset.
@@ -122,6 +122,26 @@ fn removed_log_is_kept_if_the_leader_skips_its_records() {
     fixture.reassign(TOPIC, &[1, 2, 3]);
     fixture.run_for_secs(40);
     assert_replicas_serve(fixture, &KEYS);
+}
+
+/// A follower of Kafka has copied the gap into one segment, so only the sizes show it.
+#[test]
+fn removed_log_is_kept_if_the_leader_has_a_gap_inside_a_segment() {
+    let fixture = &mut write_segments(&[1, 2, 3]);
+    let backup = Backup::take(fixture, 3);
+    leave_to_kafka(fixture, [&[], &[0, 1, 2], &[0, 1, 2]]);
+    for member in [1, 2] {
+        let content = [&backup.0[0][..], &backup.0[2]].concat();
+        write_file(fixture, member, &segment_path(0), &content);
+    }
+    start_members(fixture, &[0, 1, 2]);
+    fixture.reassign(TOPIC, &[2, 3]);
+    fixture.run_for_secs(120);
+    assert_replicas_serve(fixture, &WITHOUT_SECOND);
+    assert!(has_stray(fixture, 0));
+    fixture.reassign(TOPIC, &[2]);
+    fixture.run_for_secs(120);
+    assert!(!has_stray(fixture, 2));
 }
 
 #[test]

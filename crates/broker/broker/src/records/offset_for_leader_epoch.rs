@@ -9,7 +9,7 @@ use partition_log::PartitionLog;
 use protocol::ErrorCode;
 use protocol::messages::offset_for_leader_epoch::{
     EpochEndOffset, OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse,
-    OffsetForLeaderPartition, OffsetForLeaderTopicResult, SkippedGap,
+    OffsetForLeaderPartition, OffsetForLeaderTopicResult,
 };
 use replicas::Replicas;
 use replicas::runtime::context::Context;
@@ -70,11 +70,8 @@ pub(crate) fn offset_for_leader_epoch(
                 topic_without_acl_check(&image, &topic.topic).map_or(TopicId::ZERO, |it| it.id);
             for (result, requested) in topic.partitions.iter_mut().zip(&requested.partitions) {
                 if result.error_code == ErrorCode::None.code() {
-                    match check_for_removal(replicas, cx, id, requested) {
-                        Ok(Some(gaps)) => result.skipped_gaps = gaps,
-                        Ok(None) => *result = undefined_end_offset(requested, ErrorCode::None),
-                        Err(error) => *result = undefined_end_offset(requested, error),
-                    }
+                    *result = check_for_removal(replicas, cx, id, requested, result.clone())
+                        .unwrap_or_else(|error| undefined_end_offset(requested, error));
                 }
             }
         }
@@ -91,14 +88,15 @@ pub(crate) fn offset_for_leader_epoch(
     }
 }
 
-/// Returns the gaps that this leader skips, or `None` if a removed replica has other records in the
-/// requested epoch. Fails unless the leader's log is intact.
+/// Completes the `result` for a removed replica, which is undefined if that replica has other
+/// records in the requested epoch. Fails unless the leader's log is intact.
 fn check_for_removal(
     replicas: &Replicas,
     cx: &mut Context<'_>,
     topic: TopicId,
     requested: &OffsetForLeaderPartition,
-) -> Result<Option<Vec<SkippedGap>>, ErrorCode> {
+    mut result: EpochEndOffset,
+) -> Result<EpochEndOffset, ErrorCode> {
     let index = PartitionIndex(requested.partition);
     let hosted = replicas
         .partitions
@@ -108,22 +106,22 @@ fn check_for_removal(
     let mut state = hosted
         .lock_unless_stalled()
         .ok_or(ErrorCode::OffsetNotAvailable)?;
-    let gaps = state.log.skipped_gaps().into_iter().map(|it| SkippedGap {
-        start_offset: it.start.0,
-        end_offset: it.end.0,
-    });
-    let Ok(crc) = u32::try_from(requested.last_batch_crc) else {
-        return Ok(Some(gaps.collect()));
-    };
-    let end = Offset(requested.end_offset);
-    if end > state.log.log_end_offset() {
-        return Ok(None);
+    let (log, end) = (&mut state.log, Offset(requested.end_offset));
+    let to_code = |error| error_map::log_error(&error);
+    if let Ok(crc) = u32::try_from(requested.last_batch_crc)
+        && (end > log.log_end_offset()
+            || (log.batch_crc_before(end).map_err(to_code)?).is_some_and(|it| it != crc))
+    {
+        return Ok(undefined_end_offset(requested, ErrorCode::None));
     }
-    let own = state
-        .log
-        .batch_crc_before(end)
-        .map_err(|it| error_map::log_error(&it))?;
-    Ok(own.is_none_or(|it| it == crc).then(|| gaps.collect()))
+    // Only the size reveals a gap that Kafka has copied into a segment.
+    if !log.config().compacted {
+        let offsets = log.local_start_offset()..end.min(Offset(result.end_offset));
+        result.size_start_offset = offsets.start.0;
+        let bytes = log.comparable_bytes(offsets).map_err(to_code)?;
+        result.size_bytes = bytes.map_or(-1, u64::cast_signed);
+    }
+    Ok(result)
 }
 
 /// Returns where a consumer must resume that has read `epoch`, if that is in an earlier branch. A

@@ -3,8 +3,8 @@
 //! A reassignment completes when the remaining replicas are in sync, but their logs may be corrupt,
 //! or may descend from an empty one. The removed log therefore waits as a stray until the leader
 //! has confirmed, in an OffsetForLeaderEpoch response, that its own is intact, reaches as far, and
-//! skips none of its records. Meanwhile heartbeats list it, so that the controller can recall it
-//! for an election.
+//! is not smaller because of gaps. Meanwhile heartbeats list it, so that the controller can recall
+//! it for an election.
 
 use std::collections::btree_map::{Entry, OccupiedEntry};
 use std::collections::{BTreeMap, BTreeSet};
@@ -20,7 +20,7 @@ use protocol::ErrorCode;
 use protocol::messages::broker_heartbeat::RemovedLogsTopic;
 use protocol::messages::offset_for_leader_epoch::{
     EpochEndOffset, OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse,
-    OffsetForLeaderPartition, SkippedGap,
+    OffsetForLeaderPartition,
 };
 use types::{BrokerId, Instant, LeaderEpoch, Now, Offset, TopicId};
 
@@ -67,9 +67,8 @@ struct RemovedLog {
     first_attempt: Instant,
     /// The time from the first attempt to the end of the latest one.
     waited: Duration,
-    is_leader_corrupt: bool,
-    /// A gap that the leader skips, and in which this log has records.
-    filled_gap: Option<Range<Offset>>,
+    /// Whether the leader has reported corruption, or has fewer records.
+    is_needed: bool,
 }
 
 impl RemovedLogs {
@@ -87,8 +86,7 @@ impl RemovedLogs {
             next_attempt: Instant(0),
             first_attempt: Instant::NEVER,
             waited: Duration::ZERO,
-            is_leader_corrupt: false,
-            filled_gap: None,
+            is_needed: false,
         };
         locked(&self.by_path).insert(stray.path, log);
     }
@@ -134,7 +132,7 @@ impl RemovedLogs {
     pub(crate) fn is_needed(&self, key: PartitionKey) -> bool {
         locked(&self.by_path)
             .values()
-            .any(|it| it.key == key && (it.is_leader_corrupt || it.filled_gap.is_some()))
+            .any(|it| it.key == key && it.is_needed)
     }
 }
 
@@ -168,6 +166,7 @@ impl Replicas {
         let offsets = log.log_start_offset()..log.log_end_offset();
         let mut removal =
             plan_removal(log.epochs()?, offsets, high_watermark, elections, is_pinned);
+        removal.was_compacted = log.topic_was_compacted();
         if removal.end.epoch < self.shared.image.load().last_rollback() {
             removal.last_batch_crc = log.batch_crc_before(removal.end.end_offset)?;
         }
@@ -240,14 +239,13 @@ impl Replicas {
                 .flat_map(|it| &it.partitions)
                 .find(|it| it.partition == log.key.1.0);
             if let Some(result) = result.filter(|it| it.error_code == ErrorCode::None.code()) {
-                log.filled_gap = self.find_filled_gap(&log, &result.skipped_gaps);
-                if log.filled_gap.is_none()
-                    && self.dispose_of(&log, self.choose_disposal(&image, &log, result))
-                {
+                if self.is_larger(&log, result) {
+                    log.is_needed = true;
+                } else if self.dispose_of(&log, self.choose_disposal(&image, &log, result)) {
                     continue;
                 }
             }
-            log.is_leader_corrupt |=
+            log.is_needed |=
                 result.is_some_and(|it| it.error_code == ErrorCode::CorruptMessage.code());
             log.waited = cx.now.instant.since(log.first_attempt);
             log.next_attempt = cx.now.instant + log.waited.clamp(BACKOFF_MIN, BACKOFF_MAX);
@@ -318,14 +316,20 @@ impl Replicas {
         }
     }
 
-    /// Returns one of the leader's `gaps` in which `log` may have records (blocking).
-    fn find_filled_gap(&self, log: &RemovedLog, gaps: &[SkippedGap]) -> Option<Range<Offset>> {
-        let directory = self.online_directory(log.directory)?;
-        let mut gaps = gaps
-            .iter()
-            .map(|it| Offset(it.start_offset)..Offset(it.end_offset));
-        let known = gaps.clone().find(|it| log.filled_gap.as_ref() == Some(it));
-        known.or_else(|| gaps.find(|it| directory.may_have_records_in(&log.path, it)))
+    /// Returns whether `log` may have records in a gap of the leader's log (blocking).
+    fn is_larger(&self, log: &RemovedLog, leader: &EpochEndOffset) -> bool {
+        let end = log.removal.end;
+        let offsets =
+            Offset(leader.size_start_offset)..end.end_offset.min(Offset(leader.end_offset));
+        let is_comparable = !log.removal.was_compacted && leader.leader_epoch == end.epoch.0;
+        let leader_bytes = u64::try_from(leader.size_bytes)
+            .ok()
+            .filter(|_| is_comparable);
+        leader_bytes
+            .zip(self.online_directory(log.directory))
+            .is_some_and(|(bytes, directory)| {
+                !(directory.removed_bytes_in(&log.path, offsets)).is_ok_and(|own| own <= bytes)
+            })
     }
 
     /// Ends the wait for the logs of a deleted topic.
@@ -380,6 +384,7 @@ fn plan_removal(
         committed: up_to(committed),
         last_batch_crc: None,
         is_pinned,
+        was_compacted: false,
     }
 }
 

@@ -126,8 +126,8 @@ impl TieredReplica<'_> {
         lineage: &Lineage,
     ) -> Result<(), TierProblem> {
         let offsets = segment.start_offset..lineage.common_end(segment).unwrap_or_default();
-        let local = self.change(move |state, _| state.log.copy_bytes_min(offsets));
-        let (local, remote) = (local.await?, segment.size);
+        let local = self.change(move |state, _| state.log.comparable_bytes(offsets));
+        let (local, remote) = (local.await?.unwrap_or(0), segment.size);
         if local <= remote {
             return Ok(());
         }

@@ -11,6 +11,7 @@ mod expiry;
 mod files;
 mod reinstatement;
 mod removal;
+mod sizes;
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};

@@ -1,6 +1,5 @@
 //! Retention of the local segments of a tiered log.
 
-use std::ops::Range;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
@@ -41,29 +40,6 @@ impl PartitionLog {
         let deleted = u128::from(first.size) * count_below(self.log_start)
             / count_below(self.segment_end(index)).max(1);
         (self.live_bytes()).saturating_sub(u64::try_from(deleted).unwrap_or(u64::MAX))
-    }
-
-    /// Returns the size of the local batches in `offsets`, which a complete copy must have at
-    /// least. Returns zero if corruption or compaction makes that unknown.
-    pub fn copy_bytes_min(&mut self, offsets: Range<Offset>) -> Result<u64, LogError> {
-        let start = offsets.start.max(self.log_start);
-        if start >= offsets.end || self.cleaned_end() > Offset::ZERO {
-            return Ok(0);
-        }
-        let mut bytes_before = |offset| {
-            let location = self.locate(offset)?;
-            let (index, position) =
-                location.map_or((self.segments.len(), 0), |it| (it.segment, it.position));
-            Ok(position + self.segments[..index].iter().map(|it| it.size).sum::<u64>())
-        };
-        let bytes =
-            bytes_before(offsets.end).and_then(|end| Ok(end.saturating_sub(bytes_before(start)?)));
-        match bytes {
-            Err(LogError::Corrupt { .. }) => Ok(0),
-            // A corrupt range may have more bytes than its records had.
-            Ok(_) if !self.corrupt_ranges.is_empty() => Ok(0),
-            bytes => bytes,
-        }
     }
 
     /// Applies the total retention as far as the local segments alone can tell, so that it works

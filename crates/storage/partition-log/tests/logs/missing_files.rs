@@ -247,6 +247,7 @@ fn reinstated_log_is_recovered() {
         committed: end,
         last_batch_crc: None,
         is_pinned: false,
+        was_compacted: false,
     };
     fixture.log().mark_removed(removal, now).unwrap();
     let directory = fixture.directory.take().unwrap();

@@ -3,8 +3,10 @@
 use std::ops::Range;
 
 use environment::Disk as _;
+use log_state::EpochEnd;
+use partition_log::PendingRemoval;
 use records::Batch;
-use types::Offset;
+use types::{LeaderEpoch, Offset};
 
 use crate::imported_logs::fill_gap;
 use crate::missing_files::remove_files;
@@ -95,4 +97,36 @@ fn gap_stays_listed_if_the_next_segment_is_lost() {
     follower.open();
     assert_eq!(follower.log().corrupt_ranges().len(), 1);
     assert_eq!(follower.log().skipped_gaps(), std::slice::from_ref(gap));
+}
+
+#[test]
+fn removed_log_has_the_same_sizes_as_an_open_one() {
+    let [(leader, _), (removed, _)] = &mut [leader(), leader()];
+    let end = EpochEnd {
+        epoch: LeaderEpoch(3),
+        end_offset: END,
+    };
+    let removal = PendingRemoval {
+        end,
+        committed: end,
+        last_batch_crc: None,
+        is_pinned: false,
+        was_compacted: false,
+    };
+    let now = removed.now;
+    let stray = removed.log().mark_removed(removal, now).unwrap();
+    let index = stray.path.join(format!("{:020}.index", 0));
+    removed
+        .disk
+        .write_atomically(&index, &[0, 0, 0, 1, 0, 0, 0, 7])
+        .unwrap();
+    for start in 0..=END.0 {
+        for offsets in [Offset::ZERO..Offset(start), Offset(start)..END] {
+            let handle = removed.directory().handle();
+            let bytes = handle
+                .removed_bytes_in(&stray.path, offsets.clone())
+                .unwrap();
+            assert_eq!(leader.log().comparable_bytes(offsets).unwrap(), Some(bytes));
+        }
+    }
 }

@@ -1,9 +1,7 @@
 //! The OffsetForLeaderEpoch API, key 23.
 
 pub use request::{OffsetForLeaderEpochRequest, OffsetForLeaderPartition, OffsetForLeaderTopic};
-pub use response::{
-    EpochEndOffset, OffsetForLeaderEpochResponse, OffsetForLeaderTopicResult, SkippedGap,
-};
+pub use response::{EpochEndOffset, OffsetForLeaderEpochResponse, OffsetForLeaderTopicResult};
 
 pub mod request {
     use codec::prelude::*;
@@ -274,8 +272,10 @@ pub mod response {
         pub leader_epoch: i32,
         /// `LogStartOffset`, int64, versions 4+, tag 18519, ignorable.
         pub log_start_offset: i64,
-        /// `SkippedGaps`, array of SkippedGap, versions 4+, tag 18520, ignorable.
-        pub skipped_gaps: Vec<SkippedGap>,
+        /// `SizeStartOffset`, int64, versions 4+, tag 18520, default -1, ignorable.
+        pub size_start_offset: i64,
+        /// `SizeBytes`, int64, versions 4+, tag 18521, default -1, ignorable.
+        pub size_bytes: i64,
         /// `EndOffset`, int64, versions 0+, default -1.
         pub end_offset: i64,
     }
@@ -287,7 +287,8 @@ pub mod response {
                 partition: 0,
                 leader_epoch: -1,
                 log_start_offset: 0,
-                skipped_gaps: Default::default(),
+                size_start_offset: -1,
+                size_bytes: -1,
                 end_offset: -1,
             }
         }
@@ -309,9 +310,10 @@ pub mod response {
                             value.log_start_offset = reader.i64("EpochEndOffset.LogStartOffset")?
                         }
                         18520 => {
-                            value.skipped_gaps =
-                                reader.structs("EpochEndOffset.SkippedGaps", true, 17, version)?
+                            value.size_start_offset =
+                                reader.i64("EpochEndOffset.SizeStartOffset")?
                         }
+                        18521 => value.size_bytes = reader.i64("EpochEndOffset.SizeBytes")?,
                         _ => tags.skip(reader)?,
                     }
                 }
@@ -332,43 +334,17 @@ pub mod response {
                     writer.i64(self.log_start_offset);
                     writer.end_tag(start);
                 }
-                if !self.skipped_gaps.is_empty() {
+                if self.size_start_offset != -1 {
                     let start = writer.begin_tag(&count, 18520);
-                    writer.structs(
-                        "EpochEndOffset.SkippedGaps",
-                        true,
-                        &self.skipped_gaps,
-                        version,
-                    )?;
+                    writer.i64(self.size_start_offset);
+                    writer.end_tag(start);
+                }
+                if self.size_bytes != -1 {
+                    let start = writer.begin_tag(&count, 18521);
+                    writer.i64(self.size_bytes);
                     writer.end_tag(start);
                 }
             }
-            Ok(())
-        }
-    }
-
-    /// The struct `SkippedGap`, versions 4.
-    #[derive(Clone, Debug, PartialEq, Default)]
-    pub struct SkippedGap {
-        /// `StartOffset`, int64, versions 4+.
-        pub start_offset: i64,
-        /// `EndOffset`, int64, versions 4+.
-        pub end_offset: i64,
-    }
-
-    impl Struct for SkippedGap {
-        fn read(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-            let mut value = Self::default();
-            value.start_offset = reader.i64("SkippedGap.StartOffset")?;
-            value.end_offset = reader.i64("SkippedGap.EndOffset")?;
-            reader.skip_tags("SkippedGap")?;
-            Ok(value)
-        }
-
-        fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
-            writer.i64(self.start_offset);
-            writer.i64(self.end_offset);
-            writer.empty_tags();
             Ok(())
         }
     }

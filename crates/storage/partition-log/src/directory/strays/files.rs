@@ -11,7 +11,6 @@ use types::{LeaderEpoch, Offset, Timestamp, TopicId, TopicPartition};
 use super::PendingRemoval;
 use crate::directory::read_if_present;
 use crate::error::{IoContext, LogError, allow_shortage};
-use crate::lost_markers::is_replacement_marker;
 use crate::names::{
     CHANGED_FILES_MARKER, DirectoryKind, FileKind, PARTITION_METADATA, file_path,
     parse_directory_name, parse_file_name,
@@ -227,6 +226,7 @@ impl Stray {
             committed,
             last_batch_crc,
             is_pinned,
+            was_compacted,
         }) = self.removal
         {
             content.extend(write_properties(&[
@@ -235,6 +235,7 @@ impl Stray {
                     &last_batch_crc.map_or(-1, i64::from).to_string(),
                 ),
                 ("pinned", &is_pinned.to_string()),
+                ("compacted", &was_compacted.to_string()),
                 ("committed.offset", &committed.end_offset.to_string()),
                 ("committed.epoch", &committed.epoch.to_string()),
                 ("required.offset", &end.end_offset.to_string()),
@@ -245,7 +246,7 @@ impl Stray {
     }
 
     /// Returns the base offset and the size of each segment, in order.
-    fn segments(&self, disk: &dyn Disk) -> Result<Vec<(Offset, u64)>, LogError> {
+    pub(super) fn segments(&self, disk: &dyn Disk) -> Result<Vec<(Offset, u64)>, LogError> {
         let entries = disk.list(&self.path);
         let entries = entries.context(|| format!("listing {}", self.path.display()))?;
         let segments = entries.iter().filter_map(|entry| {
@@ -279,29 +280,6 @@ impl Stray {
         Ok(segments
             .map(|(base, _)| (base, file_path(&self.path, base, FileKind::Log)))
             .collect())
-    }
-
-    /// Returns whether the segments have a record in `offsets`, or corrupt bytes there (blocking).
-    pub(super) fn has_records_in(
-        &self,
-        disk: &dyn Disk,
-        offsets: &Range<Offset>,
-    ) -> Result<bool, LogError> {
-        let mut files = self.segment_files(disk)?;
-        files.retain(|(base, _)| *base < offsets.end);
-        let first = files.partition_point(|(base, _)| *base <= offsets.start);
-        let mut has_records = false;
-        let corrupt_bytes = read_segments(disk, &files[first.saturating_sub(1)..], |batch| {
-            let header = batch.header();
-            has_records = offsets.start < header.next_offset()
-                && header.base_offset < offsets.end
-                && !is_replacement_marker(batch);
-            match has_records || header.base_offset >= offsets.end {
-                true => ControlFlow::Break(()),
-                false => ControlFlow::Continue(()),
-            }
-        })?;
-        Ok(has_records || corrupt_bytes > 0)
     }
 
     pub fn delete(&self, disk: &dyn Disk) -> Result<(), LogError> {
@@ -356,6 +334,7 @@ fn parse_removal(state: &str) -> Option<PendingRemoval> {
         committed: parse_end("committed.epoch", "committed.offset")?,
         last_batch_crc: find_property(state, "required.crc")?.parse().ok(),
         is_pinned: find_property(state, "pinned")?.parse().ok()?,
+        was_compacted: find_property(state, "compacted") == Some("true"),
     })
 }
 

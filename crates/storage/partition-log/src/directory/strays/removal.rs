@@ -1,6 +1,5 @@
 //! The log of a removed replica, which is a stray until the leader is known to have its records.
 
-use std::ops::Range;
 use std::path::Path;
 
 use environment::Disk;
@@ -29,6 +28,8 @@ pub struct PendingRemoval {
     pub last_batch_crc: Option<u32>,
     /// Whether the whole log stays, because no response could show that it is redundant.
     pub is_pinned: bool,
+    /// See [`PartitionLog::topic_was_compacted`].
+    pub was_compacted: bool,
 }
 
 impl PendingRemoval {
@@ -43,6 +44,7 @@ impl PendingRemoval {
             committed: end,
             last_batch_crc: None,
             is_pinned: true,
+            was_compacted: false,
         }
     };
 }
@@ -219,13 +221,6 @@ impl PartitionLog {
 }
 
 impl DirectoryHandle {
-    /// Returns whether the removed log at `path` may have a record in `offsets` (blocking).
-    #[must_use]
-    pub fn may_have_records_in(&self, path: &Path, offsets: &Range<Offset>) -> bool {
-        let stray = self.strays(|it| it.path == path).pop();
-        stray.is_some_and(|it| it.has_records_in(self.disk(), offsets).unwrap_or(true))
-    }
-
     /// Ends the wait of the removed log at `path`. Does nothing if that log no longer awaits
     /// `removal` (blocking).
     pub fn dispose_of(

@@ -1,0 +1,72 @@
+//! Measures a part of a removed log, which is not open, for the comparison with its leader.
+
+use std::ops::Range;
+use std::path::Path;
+
+use environment::{Disk, OpenMode};
+use types::Offset;
+
+use super::Stray;
+use crate::directory::{DirectoryHandle, read_if_present};
+use crate::error::{IoContext as _, LogError};
+use crate::index::{Entry as _, OffsetEntry};
+use crate::names::{FileKind, file_path};
+use crate::scan::HeaderScan;
+
+impl DirectoryHandle {
+    /// Returns the size of the batches in `offsets` of the removed log at `path` (blocking).
+    pub fn removed_bytes_in(&self, path: &Path, offsets: Range<Offset>) -> Result<u64, LogError> {
+        let Some(stray) = self.strays(|it| it.path == path).pop() else {
+            return Ok(0);
+        };
+        let segments = stray.segments(self.disk())?;
+        let bytes_before = |offset| {
+            let count = segments.partition_point(|(base, _)| *base <= offset);
+            let Some((last, earlier)) = segments[..count].split_last() else {
+                return Ok(0);
+            };
+            let position = stray.position_of(self.disk(), *last, offset);
+            position.map(|it| it + earlier.iter().map(|(_, size)| size).sum::<u64>())
+        };
+        Ok(bytes_before(offsets.end)?.saturating_sub(bytes_before(offsets.start)?))
+    }
+}
+
+impl Stray {
+    /// Returns the position of a segment's first batch that ends after `offset`, or of the end of
+    /// its readable batches.
+    fn position_of(
+        &self,
+        disk: &dyn Disk,
+        (base, size): (Offset, u64),
+        offset: Offset,
+    ) -> Result<u64, LogError> {
+        let index = read_if_present(disk, &file_path(&self.path, base, FileKind::OffsetIndex))?;
+        let index = index.unwrap_or_default();
+        let (entries, _) = index.as_chunks::<{ OffsetEntry::SIZE as usize }>();
+        let indexed = (entries.iter().map(|it| OffsetEntry::decode(it)))
+            .filter(|it| base + i64::from(it.relative_offset) < offset)
+            .max_by_key(|it| it.relative_offset);
+        let path = file_path(&self.path, base, FileKind::Log);
+        let file = disk.open(&path, OpenMode::Read);
+        let mut scan = HeaderScan::new(
+            file.context(|| format!("opening {}", path.display()))?,
+            size,
+        );
+        let mut position = 0;
+        // An index has no checksum.
+        if let Some(entry) = indexed.filter(|it| u64::from(it.position) < size)
+            && let Ok(header) = scan.read_at(entry.position.into(), base, base)?
+            && header.last_offset() - base == i64::from(entry.relative_offset)
+        {
+            position = entry.position.into();
+        }
+        while position < size
+            && let Ok(header) = scan.read_at(position, base, base)?
+            && header.next_offset() <= offset
+        {
+            position += header.size_in_bytes() as u64;
+        }
+        Ok(position)
+    }
+}
