@@ -4,8 +4,10 @@ use std::fs;
 
 use crate::nodes::{self, Node, free_port};
 use crate::polling::retry;
+use records::BatchBuilder;
 use rustix::process::Signal;
 use serde_json::Value;
+use types::{Offset, Timestamp};
 
 /// Starts a broker. Broker 1 is also the only controller.
 fn start_broker(id: i32, controller_port: u16) -> Node {
@@ -135,4 +137,22 @@ fn reassignment_over_brokers_spreads_and_elects_leaders() {
     let reassign = "topic reassign orders --brokers 1,2 --replication-factor 2 --wait";
     run(&first, reassign, 0, "moved 4 partitions");
     await_loads(&first, &[(4, 2), (4, 2)]);
+}
+
+#[test]
+fn drain_warns_of_records_that_do_not_move() {
+    let port = free_port();
+    let first = start_broker(1, port);
+    let mut second = start_broker(2, port);
+    second.kill();
+    let unknown = second.path("data/newer-0");
+    fs::create_dir(&unknown).expect("created");
+    let mut batch = BatchBuilder::new(Offset::ZERO);
+    batch.append(Timestamp(0), None, Some(b"value"), &[]);
+    fs::write(unknown.join("00000000000000000000.log"), batch.build()).expect("written");
+    let metadata = "version: 0\ntopic_id: AAAAAAAAAAAAAAAAAAAABw\n";
+    fs::write(unknown.join("partition.metadata"), metadata).expect("written");
+    second.restart();
+    second.wait_for("is ready for clients");
+    retry(|| try_run(&first, "cluster drain 2", 0, "newer-0"));
 }
