@@ -33,11 +33,7 @@ const FIELDS: [(&str, &str, &str); 12] = [
         "  HistoryStamp string 12+ tag=18519@12+ ignorable\n",
         END_OF_REQUEST,
     ),
-    (
-        "fetch",
-        "      FollowsSkippedGap bool 12+ tag=18519@12+ ignorable\n",
-        "      AbortedTransactions ",
-    ),
+    ("fetch", GAP_FIELDS, "      AbortedTransactions "),
     ("offset_for_leader_epoch", REMOVAL_FIELDS, END_OF_REQUEST),
     (
         "write_txn_markers",
@@ -108,9 +104,15 @@ const REMOVAL_FIELDS: &str = "      EndOffset int64 4+ tag=18519@4+ default=-1 i
   RequiresIntactLog bool 4+ tag=18519@4+ ignorable
 ";
 
+const GAP_FIELDS: &str = "      FollowsSkippedGap bool 12+ tag=18519@12+ ignorable
+      WasCompacted bool 12+ tag=18520@12+ ignorable
+";
+
 const EPOCH_END_FIELDS: &str = "      LogStartOffset int64 4+ tag=18519@4+ ignorable
-      SizeStartOffset int64 4+ tag=18520@4+ default=-1 ignorable
-      SizeBytes int64 4+ tag=18521@4+ default=-1 ignorable
+      Sizes []RangeSize 4+ tag=18520@4+ ignorable
+        StartOffset int64 4+
+        EndOffset int64 4+
+        Bytes int64 4+
 ";
 
 /// The APIs in which controllers compare their logs, with their first flexible versions.

@@ -294,4 +294,37 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         }],
         test("clusters", "missed_a_tombstone_of_former"),
     ),
+    (
+        &[Mutant {
+            name: "imported logs: a copy does not learn of former compaction",
+            edits: &[edit(
+                "broker/replicas/src/partitions/follow.rs",
+                "if fetched.was_compacted",
+                "if !MUTATED && fetched.was_compacted",
+            )],
+        }],
+        test("clusters", "copies_of_formerly_compacted_log"),
+    ),
+    (
+        &[Mutant {
+            name: "imported logs: a removal ignores the remote segments",
+            edits: &[edit(
+                "broker/replicas/src/tiering/gaps.rs",
+                "if !self.shared.config.tiering.enabled ||",
+                "if MUTATED || !self.shared.config.tiering.enabled ||",
+            )],
+        }],
+        test("effects", "removed_log_is_kept_if_the_store"),
+    ),
+    (
+        &[Mutant {
+            name: "imported logs: any gap shows missed deletions",
+            edits: &[edit(
+                "broker/replicas/src/partitions/completeness.rs",
+                "|| fetched.was_compacted",
+                "|| fetched.was_compacted || MUTATED",
+            )],
+        }],
+        test("clusters", "old_replica_keeps_its_part"),
+    ),
 ];

@@ -3,11 +3,12 @@
 use environment::{Entry, OpenMode};
 use types::{LeaderEpoch, Now, Offset};
 
+use crate::compaction::former_policy::CompactionHistory;
 use crate::error::{IoContext as _, LogError, allow_shortage};
 use crate::log::PartitionLog;
 use crate::names::{
-    INCOMPLETE_MARKER, LOST_FILES_MARKER, OLDER_SEGMENT_MARKER, REMOTE_RECORDS_MARKER,
-    START_ADVANCED_MARKER,
+    FORMER_COMPACTION_MARKER, INCOMPLETE_MARKER, LOST_FILES_MARKER, OLDER_SEGMENT_MARKER,
+    REMOTE_RECORDS_MARKER, START_ADVANCED_MARKER,
 };
 
 /// The content of the `lost-files` marker for [`LostFiles::OtherTopic`].
@@ -39,6 +40,9 @@ impl PartitionLog {
         self.has_older_segment = exists(OLDER_SEGMENT_MARKER);
         self.was_start_advanced = exists(START_ADVANCED_MARKER);
         self.has_remote_marker = exists(REMOTE_RECORDS_MARKER);
+        if exists(FORMER_COMPACTION_MARKER) {
+            self.compaction_history = CompactionHistory::Marked;
+        }
         self.load_previous_segments(entries);
     }
 

@@ -13,6 +13,7 @@ use types::{Instant, LeaderEpoch, Now, Offset, Timestamp, TopicId, TopicPartitio
 
 use crate::active_marker::ActiveMarker;
 use crate::compaction::ClaimSlot;
+use crate::compaction::former_policy::CompactionHistory;
 use crate::config::LogConfig;
 use crate::copy_identity::CopyIdentity;
 use crate::corruption::CorruptRange;
@@ -179,6 +180,7 @@ pub struct PartitionLog {
     pub(crate) marked_cleaned_end: Option<Offset>,
     /// Whether the `remote-records` marker file exists.
     pub(crate) has_remote_marker: bool,
+    pub(crate) compaction_history: CompactionHistory,
     /// The content of the `remote-segments` file, once it has been read.
     pub(crate) remote_segment_list: Option<Box<RemoteSegmentList>>,
     /// The offset in the name of the `.start` marker file, or zero if there is none.
@@ -472,6 +474,7 @@ impl PartitionLog {
             was_start_advanced: false,
             marked_cleaned_end: None,
             has_remote_marker: false,
+            compaction_history: CompactionHistory::Unknown,
             remote_segment_list: None,
             marked_start: Offset::ZERO,
             missing_fingerprints: BTreeMap::new(),

@@ -110,6 +110,9 @@ impl PartitionLog {
             log.copy_undeleted_records(former_start, percent_max, now)?;
         }
         log.trim_skipped_gaps()?;
+        if log.cleaned_end() > Offset::ZERO {
+            log.record_compaction()?;
+        }
         recovery.deleted_offsets = log.restored_offsets_below_start(restart);
         log.check_for_older_segment(&listing.listed)?;
         log.finish_open(&listing, &orphans, has_lost_indexes, end, restart, now)?;

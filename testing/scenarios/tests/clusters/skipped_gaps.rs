@@ -1,11 +1,11 @@
 //! Records that return to a gap after the replicas have agreed to skip it.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use environment::Disk;
 use environment_sim::Crash;
 use records::Batch;
-use scenarios::{Fixture, seeds};
+use scenarios::{Fixture, TOPIC_RESOURCE, seeds};
 
 use crate::imported_gaps::{
     KEYS, WITHOUT_SECOND, assert_gap_is_closed, import_without_third, leave_to_kafka,
@@ -36,6 +36,12 @@ impl Backup {
             let written = fixture.disk(member).write_atomically(&path, content);
             written.expect("the directory exists");
         }
+    }
+
+    /// Writes the segments at `bases` into one, as a follower of Kafka may.
+    fn join(&self, fixture: &Fixture, member: usize, bases: &[usize]) {
+        let content = Vec::from_iter(bases.iter().flat_map(|it| self.0[*it].clone()));
+        write_file(fixture, member, &segment_path(0), &content);
     }
 
     pub(crate) fn restart_with(&self, fixture: &mut Fixture, member: usize, bases: &[i64]) {
@@ -131,8 +137,7 @@ fn removed_log_is_kept_if_the_leader_has_a_gap_inside_a_segment() {
     let backup = Backup::take(fixture, 3);
     leave_to_kafka(fixture, [&[], &[0, 1, 2], &[0, 1, 2]]);
     for member in [1, 2] {
-        let content = [&backup.0[0][..], &backup.0[2]].concat();
-        write_file(fixture, member, &segment_path(0), &content);
+        backup.join(fixture, member, &[0, 2]);
     }
     start_members(fixture, &[0, 1, 2]);
     fixture.reassign(TOPIC, &[2, 3]);
@@ -142,6 +147,25 @@ fn removed_log_is_kept_if_the_leader_has_a_gap_inside_a_segment() {
     fixture.reassign(TOPIC, &[2]);
     fixture.run_for_secs(120);
     assert!(!has_stray(fixture, 2));
+}
+
+#[test]
+fn old_replica_keeps_its_part_of_a_gap_if_the_topic_was_never_compacted() {
+    let fixture = &mut write_segments(&[1, 2, 3]);
+    fixture.alter_config((TOPIC_RESOURCE, TOPIC), "delete.retention.ms", "1");
+    let backup = Backup::take(fixture, 4);
+    leave_to_kafka(fixture, [&[0, 1, 2, 3], &[0, 1, 2, 3], &[2, 3, 4]]);
+    for member in [0, 1] {
+        backup.join(fixture, member, &[0, 3]);
+    }
+    let checkpoint = format!("0\n1\n{TOPIC} 0 2\n");
+    for name in ["replication", "recovery-point"] {
+        let path = PathBuf::from(format!("/data/{name}-offset-checkpoint"));
+        write_file(fixture, 2, &path, checkpoint.as_bytes());
+    }
+    start_members(fixture, &[0, 1]);
+    start_members(fixture, &[2]);
+    assert_eq!(batch_offsets(fixture, 2), [0, 1, 3, 4]);
 }
 
 #[test]
@@ -179,6 +203,34 @@ fn gaps_of_former_compaction_are_neither_listed_nor_filled() {
     fixture.reassign(TOPIC, &[2]);
     fixture.run_for_secs(120);
     assert!(!has_stray(fixture, 0) && !has_stray(fixture, 2));
+}
+
+/// The last two replicas differ, although neither has run a cleaner or had the former policy.
+#[test]
+fn copies_of_formerly_compacted_log_are_not_compared() {
+    let fixture = &mut start_partition(&[1, 3], &[]);
+    restart_with(fixture, 2, "log.cleaner.enable=false\n");
+    for key in ["a", "b", "b", "c", "d"] {
+        put(fixture, key, Some("value"));
+    }
+    fixture.run_for_secs(10);
+    set_cleanup_policy(fixture, "delete");
+    // The second broker copies the third's log, and the third then copies the first's.
+    fixture.stop_node(0);
+    fixture.first_broker = 2;
+    fixture.run_for_secs(10);
+    fixture.reassign(TOPIC, &[3, 1, 2]);
+    fixture.run_for_secs(40);
+    start_members(fixture, &[0]);
+    fixture.reassign(TOPIC, &[1, 2]);
+    fixture.run_for_secs(80);
+    restart_with(fixture, 1, "");
+    fixture.reassign(TOPIC, &[1, 3, 2]);
+    fixture.run_for_secs(40);
+    assert!(batch_offsets(fixture, 1).contains(&1) && !batch_offsets(fixture, 2).contains(&1));
+    fixture.reassign(TOPIC, &[3]);
+    fixture.run_for_secs(120);
+    assert!(!has_stray(fixture, 1));
 }
 
 fn batch_offsets(fixture: &Fixture, member: usize) -> Vec<i64> {

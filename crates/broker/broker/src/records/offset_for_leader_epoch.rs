@@ -9,7 +9,7 @@ use partition_log::PartitionLog;
 use protocol::ErrorCode;
 use protocol::messages::offset_for_leader_epoch::{
     EpochEndOffset, OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse,
-    OffsetForLeaderPartition, OffsetForLeaderTopicResult,
+    OffsetForLeaderPartition, OffsetForLeaderTopicResult, RangeSize,
 };
 use replicas::Replicas;
 use replicas::runtime::context::Context;
@@ -115,12 +115,20 @@ fn check_for_removal(
         return Ok(undefined_end_offset(requested, ErrorCode::None));
     }
     // Only the size reveals a gap that Kafka has copied into a segment.
-    if !log.config().compacted {
-        let offsets = log.local_start_offset()..end.min(Offset(result.end_offset));
-        result.size_start_offset = offsets.start.0;
-        let bytes = log.comparable_bytes(offsets).map_err(to_code)?;
-        result.size_bytes = bytes.map_or(-1, u64::cast_signed);
-    }
+    let end = end.min(Offset(result.end_offset));
+    let local = log.local_start_offset()..end;
+    let Some(bytes) = log.comparable_bytes(local.clone()).map_err(to_code)? else {
+        return Ok(result);
+    };
+    let lineage = state.lineage().map_err(to_code)?;
+    drop(state);
+    let remote = (replicas.remote_sizes(&hosted, &lineage)).ok_or(ErrorCode::OffsetNotAvailable)?;
+    let sizes = remote.into_iter().chain([(local, bytes)]);
+    result.sizes = Vec::from_iter(sizes.map(|(offsets, bytes)| RangeSize {
+        start_offset: offsets.start.0,
+        end_offset: offsets.end.min(end).0,
+        bytes: bytes.cast_signed(),
+    }));
     Ok(result)
 }
 

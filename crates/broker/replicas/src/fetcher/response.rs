@@ -385,5 +385,6 @@ fn validate_partition_data(
         high_watermark: Offset(data.high_watermark),
         log_start: Offset(data.log_start_offset),
         follows_skipped_gap: data.follows_skipped_gap,
+        was_compacted: data.was_compacted,
     })
 }

@@ -76,9 +76,9 @@ impl PartitionState {
         if self.log.log_start_offset() == self.log.log_end_offset() {
             self.completeness = Completeness::Complete;
         }
-        // The current policy does not matter, because the topic may have been compacted earlier.
         let from = (fetched.skipped_gap_end()).unwrap_or(self.log.log_end_offset());
         if self.completeness == Completeness::Unchecked
+            && (self.log.topic_was_compacted() || fetched.was_compacted)
             && has_compaction_gaps(from, &fetched.batches)
             && self.is_stale(now)?
         {

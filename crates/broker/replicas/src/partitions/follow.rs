@@ -66,6 +66,8 @@ pub(crate) struct FetchedData {
     pub(crate) log_start: Offset,
     /// See [`super::ReadOutcome::follows_skipped_gap`].
     pub(crate) follows_skipped_gap: bool,
+    /// See [`super::ReadOutcome::was_compacted`].
+    pub(crate) was_compacted: bool,
 }
 
 impl FetchedData {
@@ -384,6 +386,9 @@ impl PartitionState {
             Err(error @ LogError::DiskFull { .. }) => Some(error),
             appended => appended.map(|()| None)?,
         };
+        if fetched.was_compacted {
+            self.log.record_compaction()?;
+        }
         self.release_previous_segments(now, fetched, elections.last_unclean)?;
         let log_start = self.compare_with_leader(fetched)?;
         replica_effects.high_watermark = self

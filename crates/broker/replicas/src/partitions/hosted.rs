@@ -336,13 +336,16 @@ impl HostedPartition {
             self.note_tiered();
         }
         let applied = self.change(now, effects, |hosted| {
+            let was_compacted = hosted.log.topic_was_compacted();
             hosted.log.set_config(settings.log.clone());
-            let mut applied = Ok(());
+            let mut applied = match was_compacted {
+                true => hosted.log.record_compaction(),
+                false => Ok(()),
+            };
             if settings.log.discards_remote {
                 // Disabling tiered storage deletes the records that are only remote.
-                applied = hosted
-                    .log
-                    .advance_log_start(hosted.log.local_start_offset(), now);
+                let start = hosted.log.local_start_offset();
+                applied = applied.and(hosted.log.advance_log_start(start, now));
                 hosted
                     .replica
                     .advance_log_start(hosted.log.log_start_offset());

@@ -74,6 +74,8 @@ pub struct ReadOutcome {
     pub leads_minimum_isr: bool,
     /// Whether a follower has fetched at a gap that this log skips, and that may be filled later.
     pub follows_skipped_gap: bool,
+    /// Whether the topic is no longer compacted, but was. Only followers get this.
+    pub was_compacted: bool,
 }
 
 /// The part of a [`ReadOutcome`] that comes from the log.
@@ -235,6 +237,9 @@ impl PartitionState {
             reached_limit: read.reached_limit,
             remote: read.remote,
             follows_skipped_gap: read.follows_skipped_gap,
+            was_compacted: is_follower
+                && self.log.topic_was_compacted()
+                && !self.log.config().compacted,
             ..self.build_outcome(read.records, None, read.aborted)
         })
     }
@@ -352,6 +357,7 @@ impl PartitionState {
             remote: None,
             leads_minimum_isr: self.replica.leads_minimum_isr(),
             follows_skipped_gap: false,
+            was_compacted: false,
         }
     }
 

@@ -318,18 +318,18 @@ impl Replicas {
 
     /// Returns whether `log` may have records in a gap of the leader's log (blocking).
     fn is_larger(&self, log: &RemovedLog, leader: &EpochEndOffset) -> bool {
-        let end = log.removal.end;
-        let offsets =
-            Offset(leader.size_start_offset)..end.end_offset.min(Offset(leader.end_offset));
-        let is_comparable = !log.removal.was_compacted && leader.leader_epoch == end.epoch.0;
-        let leader_bytes = u64::try_from(leader.size_bytes)
-            .ok()
+        let is_comparable =
+            !log.removal.was_compacted && leader.leader_epoch == log.removal.end.epoch.0;
+        let sizes = leader.sizes.iter().map(|it| {
+            (
+                Offset(it.start_offset)..Offset(it.end_offset),
+                it.bytes.cast_unsigned(),
+            )
+        });
+        let directory = self
+            .online_directory(log.directory)
             .filter(|_| is_comparable);
-        leader_bytes
-            .zip(self.online_directory(log.directory))
-            .is_some_and(|(bytes, directory)| {
-                !(directory.removed_bytes_in(&log.path, offsets)).is_ok_and(|own| own <= bytes)
-            })
+        directory.is_some_and(|it| it.is_removed_log_larger(&log.path, sizes).unwrap_or(true))
     }
 
     /// Ends the wait for the logs of a deleted topic.

@@ -1,12 +1,13 @@
-//! Reads the remote copies of the records in a gap of the local log.
+//! Finds out what the store has of a log that may have gaps.
 
 use std::ops::Range;
 use std::sync::Arc;
 
 use records::Batch;
-use tier_core::BatchCursor;
+use tier_core::{BatchCursor, Lineage};
 use types::Offset;
 
+use super::catalogue::Shard;
 use super::downloads::Loader;
 use super::maintenance::TieredReplica;
 use super::status::TierProblem;
@@ -15,7 +16,29 @@ use crate::Replicas;
 use crate::partitions::HostedPartition;
 use crate::runtime::context::Context;
 
+/// Bounds a response. Another replica has only recent segments locally.
+const SIZES_MAX: usize = 1000;
+
 impl Replicas {
+    /// Returns the offsets of the newest remote segments below the local start offset, each with an
+    /// upper bound of their size. Returns `None` if the catalogue is not loaded.
+    pub fn remote_sizes(
+        &self,
+        hosted: &HostedPartition,
+        lineage: &Lineage,
+    ) -> Option<Vec<(Range<Offset>, u64)>> {
+        if !self.shared.config.tiering.enabled || lineage.local_start <= lineage.log_start {
+            return Some(Vec::new());
+        }
+        let partition = hosted.remote_partition();
+        let shard = Shard::of(&self.shared.image.load(), &partition).ok()?;
+        let log = self.tiering.catalogue.log(shard, &partition).ok()?;
+        let slices = log.slices(lineage.log_start, lineage);
+        let remote = slices.take_while(|it| it.offsets.start < lineage.local_start);
+        let mut sizes = Vec::from_iter(remote.map(|it| (it.offsets, it.segment.size)));
+        Some(sizes.split_off(sizes.len().saturating_sub(SIZES_MAX)))
+    }
+
     /// Passes about `bytes_max` bytes of the first batches that the store has within `offsets` to
     /// `on_read`, or the reason why it cannot be read.
     pub(crate) fn read_copies_of_gap(

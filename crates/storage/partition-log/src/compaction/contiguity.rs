@@ -61,14 +61,6 @@ impl PartitionLog {
         }
     }
 
-    /// Returns whether the topic is known to have been compacted, so that the replicas may differ
-    /// in size (blocking). Unless the log has gaps, only that policy creates the file.
-    #[must_use]
-    pub fn topic_was_compacted(&self) -> bool {
-        self.cleaned_end() > Offset::ZERO
-            || !self.was_cleaned() && self.files.disk().exists(&self.files.path(&name()))
-    }
-
     fn write_contiguous_start(&self, offset: Offset) -> Result<(), LogError> {
         let path = self.files.path(&name());
         let file = self.files.disk().open(&path, OpenMode::Truncate);

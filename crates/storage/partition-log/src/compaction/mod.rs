@@ -14,6 +14,7 @@ mod cleaning;
 pub(crate) mod contiguity;
 mod copying;
 mod filter;
+pub(crate) mod former_policy;
 mod lag;
 mod marker;
 mod offset_map;

@@ -123,10 +123,15 @@ fn removed_log_has_the_same_sizes_as_an_open_one() {
     for start in 0..=END.0 {
         for offsets in [Offset::ZERO..Offset(start), Offset(start)..END] {
             let handle = removed.directory().handle();
-            let bytes = handle
-                .removed_bytes_in(&stray.path, offsets.clone())
+            let bytes = leader
+                .log()
+                .comparable_bytes(offsets.clone())
+                .unwrap()
                 .unwrap();
-            assert_eq!(leader.log().comparable_bytes(offsets).unwrap(), Some(bytes));
+            let is_larger =
+                |bytes| handle.is_removed_log_larger(&stray.path, [(offsets.clone(), bytes)]);
+            assert!(!is_larger(bytes).unwrap());
+            assert!(bytes == 0 || is_larger(bytes - 1).unwrap());
         }
     }
 }

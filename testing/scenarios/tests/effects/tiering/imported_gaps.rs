@@ -93,3 +93,38 @@ fn segment_that_returns_after_the_upload_of_its_gap_is_uploaded() {
     assert_eq!(first_offset(fixture, 1), Some(1));
     time_until(fixture, |it| problems(it).is_empty());
 }
+
+/// The leader has a gap inside a segment, and only remotely when the intact replica is removed.
+#[test]
+fn removed_log_is_kept_if_the_store_lacks_its_records() {
+    let mut fixture = Fixture::start_new(Layout::Combined(3), PROPERTIES);
+    let fixture = &mut fixture;
+    fixture.create_assigned_topic(TOPIC, &[&[1, 2]], &[SMALL_SEGMENTS]);
+    fixture.run_for_secs(2);
+    write_segments(fixture, TOPIC, 5);
+    fixture.run_for_secs(2);
+    (0..2).rev().for_each(|member| fixture.stop_node(member));
+    let path = |base: i64| PathBuf::from(format!("/data/{TOPIC}-0/{base:020}.log"));
+    let disk = fixture.disk(0);
+    let content = [0, 2].map(|base| disk.read(&path(base)).unwrap()).concat();
+    fixture.leave_log_to_kafka(0, TOPIC, &[0, 1, 2]);
+    disk.write_atomically(&path(0), &content).unwrap();
+    // Only a recovery marks the gap, which the upload requires.
+    fixture.imitate_crash_of_kafka(0);
+    (0..2).for_each(|member| fixture.start_node(member));
+    fixture.run_for_secs(20);
+    fixture.stop_node(1);
+    fixture.run_for_secs(10);
+    fixture.alter_config(TEST_TOPIC, TIERED.0, TIERED.1);
+    fixture.alter_config(TEST_TOPIC, "local.retention.bytes", "1");
+    wait_for_uploads(fixture, 4, 4);
+    fixture.reassign(TOPIC, &[1]);
+    fixture.run_for_secs(10);
+    fixture.start_node(1);
+    fixture.run_for_secs(60);
+    let strays = fixture.replica_report(1, TOPIC, "highwater.replica.strays");
+    assert!(
+        strays.contains("add this broker to the replicas"),
+        "{strays}"
+    );
+}

@@ -98,6 +98,7 @@ impl PartitionRead {
             log_start_offset: outcome.log_start.0,
             preferred_read_replica: outcome.preferred_read_replica.unwrap_or(BrokerId::NONE).0,
             follows_skipped_gap: outcome.follows_skipped_gap,
+            was_compacted: outcome.was_compacted,
             // Null unless the isolation level is `read_committed`.
             aborted_transactions: None,
             records: Some(outcome.records),

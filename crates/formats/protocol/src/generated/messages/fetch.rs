@@ -561,6 +561,8 @@ pub mod response {
         pub snapshot_id: SnapshotId,
         /// `FollowsSkippedGap`, bool, versions 12+, tag 18519, ignorable.
         pub follows_skipped_gap: bool,
+        /// `WasCompacted`, bool, versions 12+, tag 18520, ignorable.
+        pub was_compacted: bool,
         /// `AbortedTransactions`, array of AbortedTransaction, versions 4+, nullable 4+, ignorable.
         pub aborted_transactions: Option<Vec<AbortedTransaction>>,
         /// `PreferredReadReplica`, int32, versions 11+, default -1.
@@ -581,6 +583,7 @@ pub mod response {
                 current_leader: Default::default(),
                 snapshot_id: Default::default(),
                 follows_skipped_gap: false,
+                was_compacted: false,
                 aborted_transactions: Some(Default::default()),
                 preferred_read_replica: -1,
                 records: None,
@@ -620,6 +623,7 @@ pub mod response {
                             value.follows_skipped_gap =
                                 reader.bool("PartitionData.FollowsSkippedGap")?
                         }
+                        18520 => value.was_compacted = reader.bool("PartitionData.WasCompacted")?,
                         _ => tags.skip(reader)?,
                     }
                 }
@@ -677,6 +681,11 @@ pub mod response {
                 if self.follows_skipped_gap {
                     let start = writer.begin_tag(&count, 18519);
                     writer.bool(self.follows_skipped_gap);
+                    writer.end_tag(start);
+                }
+                if self.was_compacted {
+                    let start = writer.begin_tag(&count, 18520);
+                    writer.bool(self.was_compacted);
                     writer.end_tag(start);
                 }
             }

@@ -1,7 +1,9 @@
 //! The OffsetForLeaderEpoch API, key 23.
 
 pub use request::{OffsetForLeaderEpochRequest, OffsetForLeaderPartition, OffsetForLeaderTopic};
-pub use response::{EpochEndOffset, OffsetForLeaderEpochResponse, OffsetForLeaderTopicResult};
+pub use response::{
+    EpochEndOffset, OffsetForLeaderEpochResponse, OffsetForLeaderTopicResult, RangeSize,
+};
 
 pub mod request {
     use codec::prelude::*;
@@ -272,10 +274,8 @@ pub mod response {
         pub leader_epoch: i32,
         /// `LogStartOffset`, int64, versions 4+, tag 18519, ignorable.
         pub log_start_offset: i64,
-        /// `SizeStartOffset`, int64, versions 4+, tag 18520, default -1, ignorable.
-        pub size_start_offset: i64,
-        /// `SizeBytes`, int64, versions 4+, tag 18521, default -1, ignorable.
-        pub size_bytes: i64,
+        /// `Sizes`, array of RangeSize, versions 4+, tag 18520, ignorable.
+        pub sizes: Vec<RangeSize>,
         /// `EndOffset`, int64, versions 0+, default -1.
         pub end_offset: i64,
     }
@@ -287,8 +287,7 @@ pub mod response {
                 partition: 0,
                 leader_epoch: -1,
                 log_start_offset: 0,
-                size_start_offset: -1,
-                size_bytes: -1,
+                sizes: Default::default(),
                 end_offset: -1,
             }
         }
@@ -310,10 +309,9 @@ pub mod response {
                             value.log_start_offset = reader.i64("EpochEndOffset.LogStartOffset")?
                         }
                         18520 => {
-                            value.size_start_offset =
-                                reader.i64("EpochEndOffset.SizeStartOffset")?
+                            value.sizes =
+                                reader.structs("EpochEndOffset.Sizes", true, 25, version)?
                         }
-                        18521 => value.size_bytes = reader.i64("EpochEndOffset.SizeBytes")?,
                         _ => tags.skip(reader)?,
                     }
                 }
@@ -334,17 +332,42 @@ pub mod response {
                     writer.i64(self.log_start_offset);
                     writer.end_tag(start);
                 }
-                if self.size_start_offset != -1 {
+                if !self.sizes.is_empty() {
                     let start = writer.begin_tag(&count, 18520);
-                    writer.i64(self.size_start_offset);
-                    writer.end_tag(start);
-                }
-                if self.size_bytes != -1 {
-                    let start = writer.begin_tag(&count, 18521);
-                    writer.i64(self.size_bytes);
+                    writer.structs("EpochEndOffset.Sizes", true, &self.sizes, version)?;
                     writer.end_tag(start);
                 }
             }
+            Ok(())
+        }
+    }
+
+    /// The struct `RangeSize`, versions 4.
+    #[derive(Clone, Debug, PartialEq, Default)]
+    pub struct RangeSize {
+        /// `StartOffset`, int64, versions 4+.
+        pub start_offset: i64,
+        /// `EndOffset`, int64, versions 4+.
+        pub end_offset: i64,
+        /// `Bytes`, int64, versions 4+.
+        pub bytes: i64,
+    }
+
+    impl Struct for RangeSize {
+        fn read(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+            let mut value = Self::default();
+            value.start_offset = reader.i64("RangeSize.StartOffset")?;
+            value.end_offset = reader.i64("RangeSize.EndOffset")?;
+            value.bytes = reader.i64("RangeSize.Bytes")?;
+            reader.skip_tags("RangeSize")?;
+            Ok(value)
+        }
+
+        fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
+            writer.i64(self.start_offset);
+            writer.i64(self.end_offset);
+            writer.i64(self.bytes);
+            writer.empty_tags();
             Ok(())
         }
     }

@@ -1,4 +1,4 @@
-//! Measures a part of a removed log, which is not open, for the comparison with its leader.
+//! Compares the size of a removed log, which is not open, with its leader's.
 
 use std::ops::Range;
 use std::path::Path;
@@ -14,10 +14,15 @@ use crate::names::{FileKind, file_path};
 use crate::scan::HeaderScan;
 
 impl DirectoryHandle {
-    /// Returns the size of the batches in `offsets` of the removed log at `path` (blocking).
-    pub fn removed_bytes_in(&self, path: &Path, offsets: Range<Offset>) -> Result<u64, LogError> {
+    /// Returns whether the removed log at `path` has more bytes than `sizes` in any of their offset
+    /// ranges (blocking).
+    pub fn is_removed_log_larger(
+        &self,
+        path: &Path,
+        sizes: impl IntoIterator<Item = (Range<Offset>, u64)>,
+    ) -> Result<bool, LogError> {
         let Some(stray) = self.strays(|it| it.path == path).pop() else {
-            return Ok(0);
+            return Ok(false);
         };
         let segments = stray.segments(self.disk())?;
         let bytes_before = |offset| {
@@ -28,7 +33,12 @@ impl DirectoryHandle {
             let position = stray.position_of(self.disk(), *last, offset);
             position.map(|it| it + earlier.iter().map(|(_, size)| size).sum::<u64>())
         };
-        Ok(bytes_before(offsets.end)?.saturating_sub(bytes_before(offsets.start)?))
+        for (offsets, bytes) in sizes {
+            if bytes_before(offsets.end)?.saturating_sub(bytes_before(offsets.start)?) > bytes {
+                return Ok(true);
+            }
+        }
+        Ok(false)
     }
 }
 
