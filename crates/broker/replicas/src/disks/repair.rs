@@ -15,7 +15,7 @@ mod leader_check;
 mod skipped_gaps;
 mod wire;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -23,7 +23,7 @@ use metadata::{Image, PartitionRegistration};
 use partition_log::{LogError, Repair};
 use records::Batch;
 use timeline_core::Cause;
-use types::{BrokerId, Offset};
+use types::{BrokerId, Instant, Offset};
 
 use self::wire::{decode_batches, repair_request};
 use crate::disks::jobs::DiskJob;
@@ -76,8 +76,8 @@ struct Attempt {
 #[derive(Debug, Default)]
 pub(crate) struct Repairs {
     state: Mutex<BTreeMap<PartitionKey, RepairState>>,
-    /// The replicas whose skipped gaps must be searched for on the other ISR members.
-    unsearched: Mutex<BTreeSet<PartitionKey>>,
+    /// When the other ISR members must next be searched for a replica's skipped gaps.
+    searches: Mutex<BTreeMap<PartitionKey, Instant>>,
 }
 
 #[derive(Debug)]

@@ -89,10 +89,8 @@ impl PartitionState {
 
     /// Returns whether tombstones that follow the log's last record may have expired.
     fn is_stale(&mut self, now: Now) -> Result<bool, LogError> {
-        let expired = now
-            .wall
-            .0
-            .saturating_sub(self.settings.topic.delete_retention_ms);
+        let retention_ms = self.settings.topic.delete_retention_ms;
+        let expired = now.wall.0.saturating_sub(retention_ms);
         let newest = self.log.newest_timestamp()?;
         Ok(newest.is_some_and(|newest| newest.0 < expired || newest > now.wall))
     }

@@ -292,19 +292,16 @@ impl PartitionState {
                 .verify_read(request.offset, request.max_bytes as u64)
                 .map_err(ReadFailure::Log)?;
         }
-        let (mut bytes_max, mut up_to, mut follows_skipped_gap) =
-            (request.max_bytes as u64, end, false);
+        let mut bytes_max = request.max_bytes as u64;
+        let mut gaps = Vec::new();
         if matches!(request.reader, Reader::Follower(_)) {
             // A Kafka follower stops for good at a response that is larger than a segment.
             bytes_max = bytes_max.min(self.log.config().segment_bytes);
-            // A response can mark only the gap before its first batch.
-            for gap in self.log.skipped_gaps() {
-                follows_skipped_gap |= gap.contains(&request.offset);
-                if gap.start > request.offset {
-                    up_to = up_to.min(gap.start);
-                }
-            }
+            gaps = self.log.skipped_gaps();
         }
+        // A response can mark only the gap before its first batch.
+        let next_gap = gaps.iter().find(|it| it.start > request.offset);
+        let up_to = next_gap.map_or(end, |it| it.start.min(end));
         let read = self.log.read(&LogRead {
             from: request.offset,
             up_to,
@@ -334,7 +331,7 @@ impl PartitionState {
             aborted,
             reached_limit,
             remote: None,
-            follows_skipped_gap,
+            follows_skipped_gap: gaps.iter().any(|it| it.contains(&request.offset)),
         })
     }
 

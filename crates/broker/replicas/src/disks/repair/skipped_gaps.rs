@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use partition_log::is_replacement_marker;
 use protocol::ErrorCode;
-use types::{BrokerId, Offset};
+use types::{BrokerId, Instant, Offset};
 
 use super::wire::{FetchResult, decode_batches, has_error, repair_request};
 use super::{BACKOFF_MAX, BACKOFF_MIN};
@@ -55,16 +55,23 @@ impl Replicas {
     }
 
     fn search_after(&self, cx: &mut Context<'_>, key: PartitionKey, delay: Duration) {
-        locked(&self.repairs.unsearched).insert(key);
+        let at = cx.now.instant + delay;
+        match locked(&self.repairs.searches)
+            .entry(key)
+            .or_insert(Instant::NEVER)
+        {
+            due if at < *due => *due = at,
+            _ => return,
+        }
         let event = TimerEvent::Task(Task::SkippedGaps);
-        (self.shared.deadlines).schedule(cx.now.instant + delay, event, cx.out);
+        self.shared.deadlines.schedule(at, event, cx.out);
     }
 
-    /// Starts the searches that are scheduled.
+    /// Starts the searches that are due.
     pub fn search_for_skipped_gaps(&self, cx: &mut Context<'_>) {
-        let (image, local) = (self.shared.image.load(), self.shared.id);
-        let keys = std::mem::take(&mut *locked(&self.repairs.unsearched));
-        for (topic_id, index) in keys {
+        let (image, local, now) = (self.shared.image.load(), self.shared.id, cx.now.instant);
+        let due = Vec::from_iter(locked(&self.repairs.searches).extract_if(.., |_, at| *at <= now));
+        for ((topic_id, index), _) in due {
             let partition = image.partition(topic_id, index);
             let Some((partition, hosted)) = partition.zip(self.partitions.get(topic_id, index))
             else {
