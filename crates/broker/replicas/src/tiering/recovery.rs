@@ -129,7 +129,11 @@ impl TieredReplica<'_> {
             return Err(TierProblem::disabled());
         }
         let is_newer = |last, end| (last, end) > (epoch, log_end) && last < Some(term.epoch);
-        let Some(source) = self.task.find_source(&self.partition, is_newer).await? else {
+        // A log cannot continue after records that are all below its start.
+        let log_start = self.change(|state, _| Ok(state.log.log_start_offset()));
+        let log_start = log_start.await?;
+        let is_wanted = |last, end| end > log_start && is_newer(last, end);
+        let Some(source) = self.task.find_source(&self.partition, is_wanted).await? else {
             return Ok(());
         };
         let is_current = move |state: &PartitionState| state.term() == Some(term);
