@@ -63,6 +63,7 @@ pub(super) enum OperationPurpose {
     NotificationCount(&'static str, Vec<String>),
     /// Deletes a znode that may no longer exist.
     Deletion,
+    /// Reads `/feature`, to find out whether it must be written.
     ReadFence,
     /// Writes `/feature`. The next connection repeats a write that fails.
     Fence,

@@ -107,3 +107,22 @@ pub(crate) fn is_deleted(cache: &ZnodeCache, name: &str) -> bool {
                 })
         })
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn topic_without_id_is_deleted_only_if_highwater_has_no_entry() {
+        let znode = |data: &'static str| (Bytes::from(data), Stat::default());
+        let topic = znode(r#"{"version":2,"partitions":{"0":[1]}}"#);
+        let mut cache = ZnodeCache::from([
+            (paths::topic("t"), topic),
+            (paths::deletion("t"), znode("")),
+        ]);
+        assert!(is_deleted(&cache, "t"));
+        // A corrupt entry is reported, instead of completing a deletion that was only requested.
+        cache.insert(paths::topic_extras("t"), znode("corrupt"));
+        assert!(!is_deleted(&cache, "t"));
+    }
+}
