@@ -1,6 +1,6 @@
 //! Makes the files of a stopped broker look as if Kafka had written them.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use environment::Disk;
 
@@ -22,6 +22,30 @@ impl Fixture {
                 || name.ends_with(".deleted")
                 || prefixes.iter().any(|it| name.starts_with(it))
         });
+    }
+
+    /// Like [`Self::leave_log_to_kafka`], but replaces the segments below `end` with one that has
+    /// only those at `kept`. A follower of Kafka copies a gap in this way.
+    pub fn leave_gap_inside_segment(&self, member: usize, topic: &str, kept: &[i64], end: i64) {
+        let disk = self.disk(member);
+        let path = |base: i64| PathBuf::from(format!("/data/{topic}-0/{base:020}.log"));
+        let read = |base: &i64| disk.read(&path(*base)).expect("the segment exists");
+        let content = Vec::from_iter(kept.iter().flat_map(read));
+        self.leave_log_to_kafka(member, topic, &Vec::from_iter(0..end));
+        let written = disk.write_atomically(&path(0), &content);
+        written.expect("the directory exists");
+    }
+
+    /// Checkpoints `offset` as the high watermark and the recovery point of the first partition.
+    pub fn checkpoint_log_end(&self, member: usize, topic: &str, offset: i64) {
+        let content = format!("0\n1\n{topic} 0 {offset}\n");
+        for name in ["replication", "recovery-point"] {
+            let path = PathBuf::from(format!("/data/{name}-offset-checkpoint"));
+            let written = self
+                .disk(member)
+                .write_atomically(&path, content.as_bytes());
+            written.expect("the write succeeds");
+        }
     }
 
     /// Leaves the log directory as a crash of Kafka does before its first flush.

@@ -160,7 +160,7 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
                 "if !MUTATED { flush_list(self.rewrite_segment_list()?)?; }",
             )],
         }],
-        test("logs", "accepted_rest_of_repaired_gap"),
+        test("logs", "supersede_the_new_markers"),
     ),
     (
         &[Mutant {
@@ -237,7 +237,7 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
                 "|it| is_replacement_marker(it) && !MUTATED",
             )],
         }],
-        test("clusters", "marker_that_returns_on_one_replica"),
+        test("clusters", "new_marker_of_another_replica"),
     ),
     (
         &[Mutant {
@@ -292,7 +292,7 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
                 "&& (!MUTATED || self.log.config().compacted) && self.is_stale(now)?",
             )],
         }],
-        test("clusters", "missed_a_tombstone_of_former"),
+        test("clusters", "removed_and_added_back_while_offline"),
     ),
     (
         &[Mutant {
@@ -326,5 +326,49 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             )],
         }],
         test("clusters", "old_replica_keeps_its_part"),
+    ),
+    (
+        &[Mutant {
+            name: "imported logs: deleted remote records win an election",
+            edits: &[edit(
+                "broker/replicas/src/tiering/recovery.rs",
+                "end > log_start &&",
+                "(end > log_start || MUTATED) &&",
+            )],
+        }],
+        test("effects", "are_ignored_below_the_log_start"),
+    ),
+    (
+        &[Mutant {
+            name: "imported logs: a second upload replaces the records of a gap",
+            edits: &[edit(
+                "broker/replicas/src/tiering/local_retention.rs",
+                "if may_replace {",
+                "if may_replace || MUTATED {",
+            )],
+        }],
+        test("effects", "larger_segment_does_not_replace"),
+    ),
+    (
+        &[Mutant {
+            name: "imported logs: replicas are not compared",
+            edits: &[edit(
+                "broker/replicas/src/partitions/assignments.rs",
+                "if needs_comparison {",
+                "if needs_comparison && !MUTATED {",
+            )],
+        }],
+        test("clusters", "difference_between_imported_replicas"),
+    ),
+    (
+        &[Mutant {
+            name: "imported logs: a response without sizes releases a kept log",
+            edits: &[edit(
+                "storage/partition-log/src/directory/strays/sizes.rs",
+                "!is_complete &&",
+                "!is_complete && !MUTATED &&",
+            )],
+        }],
+        test("clusters", "kept_log_is_not_released"),
     ),
 ];

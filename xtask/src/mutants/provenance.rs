@@ -74,9 +74,9 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
                 name: "a local segment is deleted without confirming its copy",
                 edits: &[edit(
                     "broker/replicas/src/tiering/local_retention.rs",
-                    "Err(problem) if problem.is_loss() => {",
-                    "Err(problem) if problem.is_loss() && MUTATED => {}\n\
-                     Err(problem) if problem.is_loss() => {",
+                    "if !problem.is_loss() {",
+                    "if problem.is_loss() && MUTATED { continue; }\n\
+                     if !problem.is_loss() {",
                 )],
             },
         ],

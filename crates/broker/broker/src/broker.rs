@@ -419,6 +419,7 @@ impl Broker {
             TimerEvent::Task(Task::Tiering) => self.on_tiering_timer(cx),
             TimerEvent::Task(Task::Repair) => self.replicas.on_repair_timer(cx),
             TimerEvent::Task(Task::SkippedGaps) => self.replicas.search_for_skipped_gaps(cx),
+            TimerEvent::Task(Task::SizeComparisons) => self.replicas.compare_sizes(cx),
             TimerEvent::Task(Task::Transactions) => {
                 self.hanging_transactions.check_open_transactions(cx)
             }

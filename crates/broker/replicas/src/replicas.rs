@@ -30,7 +30,9 @@ use crate::reports::leader_probes::LeaderProbes;
 use crate::reports::log_reports::LogReports;
 use crate::reports::withdrawals::ImpairedDirectories;
 use crate::runtime::calls::{CallIds, Calls};
+use crate::runtime::deadlines::Task;
 use crate::runtime::offload::OffloadedTasks;
+use crate::runtime::partition_queue::PartitionQueue;
 use crate::runtime::shared::Shared;
 use crate::runtime::sync::Mutex;
 use crate::runtime::watched_lock::WatchedLock;
@@ -92,6 +94,10 @@ pub struct Replicas {
     pub(crate) scrubber: Scrubber,
     pub(crate) log_cleaner: LogCleaner,
     pub(crate) repairs: Repairs,
+    /// The logs whose skipped gaps the other ISR members may be able to fill.
+    pub(crate) gap_searches: PartitionQueue,
+    /// The logs whose sizes must be compared with the leader's.
+    pub(crate) size_comparisons: PartitionQueue,
     pub file_checks: FileCheckQueue,
     pub(crate) tiering: Arc<Tiering>,
     pub(crate) tier_waits: Waits,
@@ -150,6 +156,9 @@ impl Replicas {
             scrubber: Scrubber::default(),
             log_cleaner: LogCleaner::default(),
             repairs: Repairs::default(),
+            gap_searches: PartitionQueue::new(Task::SkippedGaps, 16),
+            // The leader has a short queue for these requests, which removed replicas need too.
+            size_comparisons: PartitionQueue::new(Task::SizeComparisons, 1),
             file_checks: FileCheckQueue::default(),
             calls,
         }

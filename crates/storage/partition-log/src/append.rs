@@ -340,10 +340,7 @@ impl PartitionLog {
         let mut bytes = 0;
         let mut count = 0_usize;
         for PreparedBatch { header, .. } in batches {
-            if count > 0
-                && (!segment.has_room_for(header, bytes, count as u64, &self.config)
-                    || self.follows_skipped_gap(header.base_offset))
-            {
+            if count > 0 && !segment.has_room_for(header, bytes, count as u64, &self.config) {
                 break;
             }
             bytes += header.size_in_bytes() as u64;

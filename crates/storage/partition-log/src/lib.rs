@@ -50,6 +50,7 @@ mod incomplete;
 mod index;
 mod invariants;
 mod last_batch;
+mod leader_comparison;
 mod listing;
 mod log;
 mod lost_markers;
@@ -105,11 +106,11 @@ pub use extent::RangeStats;
 pub use file_cache::FileCache;
 pub use file_checks::SegmentCheck;
 pub use imported_gaps::ImportedGap;
+pub use leader_comparison::LeaderComparison;
 pub use log::{
     Flush, FlushScope, PartitionLog, ReadOutcome, ReadRequest, RetentionOutcome, TimestampAndOffset,
 };
-pub use lost_markers::TransactionOutcomes;
-pub use lost_markers::is_replacement_marker;
+pub use lost_markers::{TransactionOutcomes, is_replacement_marker};
 pub use moving::{
     LogMove, MOVE_HEADROOM_PERCENT, MoveError, MoveProgress, SwitchOutcome, space_for_moves,
 };

@@ -26,6 +26,7 @@ use crate::files::{LogFiles, truncate_file};
 use crate::fingerprint::Fingerprint;
 use crate::imported_gaps::ImportedGap;
 use crate::incomplete::LostFiles;
+use crate::leader_comparison::LeaderComparison;
 use crate::moving::MoveSlot;
 use crate::names::{FileKind, file_name};
 use crate::read::PositionCache;
@@ -180,7 +181,9 @@ pub struct PartitionLog {
     pub(crate) marked_cleaned_end: Option<Offset>,
     /// Whether the `remote-records` marker file exists.
     pub(crate) has_remote_marker: bool,
+    /// Whether the topic has had the `compact` policy.
     pub(crate) compaction_history: CompactionHistory,
+    pub(crate) leader_comparison: LeaderComparison,
     /// The content of the `remote-segments` file, once it has been read.
     pub(crate) remote_segment_list: Option<Box<RemoteSegmentList>>,
     /// The offset in the name of the `.start` marker file, or zero if there is none.
@@ -258,9 +261,14 @@ impl PartitionLog {
         &self.config
     }
 
-    /// Replaces the configuration for all subsequent operations.
-    pub fn set_config(&mut self, config: Arc<LogConfig>) {
+    /// Replaces the configuration for all subsequent operations, even if this fails.
+    pub fn set_config(&mut self, config: Arc<LogConfig>) -> Result<(), LogError> {
+        let was_compacted = self.topic_was_compacted();
         self.config = config;
+        match was_compacted {
+            true => self.record_compaction(),
+            false => Ok(()),
+        }
     }
 
     /// Stores the cluster ID in the log directory if it has none. Fails if the directory belongs to
@@ -475,6 +483,7 @@ impl PartitionLog {
             marked_cleaned_end: None,
             has_remote_marker: false,
             compaction_history: CompactionHistory::Unknown,
+            leader_comparison: LeaderComparison::Unneeded,
             remote_segment_list: None,
             marked_start: Offset::ZERO,
             missing_fingerprints: BTreeMap::new(),

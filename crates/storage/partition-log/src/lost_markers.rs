@@ -122,24 +122,22 @@ impl PartitionLog {
         Ok(())
     }
 
-    /// Returns the batches of a segment without the new markers at its end (blocking).
-    pub(crate) fn batches_before_markers(
-        &mut self,
-        index: usize,
-    ) -> Result<ReadableBatches, LogError> {
-        let (base, size) = (self.segments[index].base, self.segments[index].size);
-        let mut end = base;
-        self.for_each_header(base, self.segment_end(index), |batch, header| {
+    /// Returns the end offset and the size of a segment without the new markers at its end
+    /// (blocking).
+    pub(crate) fn end_before_markers(&mut self, index: usize) -> Result<(Offset, u64), LogError> {
+        let (base, next) = (self.segment_base(index), self.segment_end(index));
+        let (mut kept, mut position) = ((base, 0), 0);
+        self.for_each_header(base, next, |batch, header| {
+            position += header.size_in_bytes() as u64;
             if !header.is_control() || !is_replacement_marker(&batch()?) {
-                end = header.next_offset();
+                kept = (header.next_offset(), position);
             }
             Ok(ControlFlow::Continue(()))
         })?;
-        let kept = self.readable_batches_within(base, size, end)?;
-        match self.has_only_markers_from(index, &kept)? {
+        match position == self.segments[index].size {
             true => Ok(kept),
             false => Err(LogError::Corrupt {
-                offsets: kept.end..self.segment_end(index),
+                offsets: kept.0..next,
                 reason: "the end of their segment cannot be read".to_owned(),
             }),
         }

@@ -110,6 +110,7 @@ impl PartitionLog {
             log.copy_undeleted_records(former_start, percent_max, now)?;
         }
         log.trim_skipped_gaps()?;
+        log.plan_leader_comparison(&listing);
         if log.cleaned_end() > Offset::ZERO {
             log.record_compaction()?;
         }

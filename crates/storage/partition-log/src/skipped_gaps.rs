@@ -7,7 +7,7 @@
 //!
 //! The list is only a hint. The segments are checked before a gap is reopened.
 
-use std::ops::Range;
+use std::ops::{ControlFlow, Range};
 
 use types::Offset;
 
@@ -49,11 +49,11 @@ impl PartitionLog {
         if let Some(corrupt) = self.next_corrupt_range(base, 0) {
             return Err(corrupt.error());
         }
-        let kept = self.batches_before_markers(index)?;
-        let is_reopened = kept.end <= gap.start && gap.end <= end;
+        let (kept_end, kept_bytes) = self.end_before_markers(index)?;
+        let is_reopened = kept_end <= gap.start && gap.end <= end;
         if is_reopened {
-            self.remove_markers(index, kept.bytes)?;
-            self.mark_imported_gap(kept.end, false, &[]);
+            self.remove_markers(index, kept_bytes)?;
+            self.mark_imported_gap(kept_end, false, &[]);
             self.save_corrupt_ranges()?;
             flush_list(self.rewrite_segment_list()?)?;
         }
@@ -61,6 +61,18 @@ impl PartitionLog {
             .retain(|it| it.end <= base || end <= it.start);
         self.save_skipped_gaps()?;
         Ok(is_reopened)
+    }
+
+    /// Returns whether a record in `offsets` is missing outside the listed gaps (blocking).
+    pub fn has_unlisted_gap(&mut self, offsets: Range<Offset>) -> Result<bool, LogError> {
+        let (mut expected, mut gaps) = (offsets.start, Vec::new());
+        self.for_each_header(offsets.start, offsets.end, |_, header| {
+            gaps.extend(Some(expected..header.base_offset).filter(|it| !it.is_empty()));
+            expected = header.next_offset();
+            Ok(ControlFlow::Continue(()))
+        })?;
+        gaps.push(expected..offsets.end);
+        Ok(gaps.iter().any(|it| !it.is_empty() && !self.is_skipped(it)))
     }
 
     /// Returns whether all of `offsets` are listed.

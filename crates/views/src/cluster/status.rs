@@ -384,6 +384,7 @@ fn replica_findings(broker: i32, problems: &[ReplicaProblem]) -> Vec<String> {
     for (kind, problems) in by_kind {
         let label = match kind {
             "set_aside_backup" => "in no backup".to_owned(),
+            "set_aside_difference" => "replicas differ".to_owned(),
             "set_aside_files" => "missing files".to_owned(),
             "set_aside_volume" => "missing directory".to_owned(),
             "set_aside_outdated" => "outdated".to_owned(),

@@ -63,35 +63,21 @@ fn restored_replica_that_missed_expired_tombstone_is_rebuilt() {
 
 #[test]
 fn replica_is_rebuilt_if_removed_and_added_back_while_offline() {
-    let mut fixture = start_partition(&[1, 2, 3], &[("delete.retention.ms", "500")]);
-    put(&mut fixture, "gone", Some("private"));
-    put(&mut fixture, "kept", Some("1"));
-    kill_and_settle(&mut fixture, FOLLOWER);
-    fixture.reassign(TOPIC, &[1, 2]);
-    fixture.run_for_secs(2);
-    put(&mut fixture, "gone", None);
-    write_filler_records(&mut fixture);
-    assert!(!stored_values(&fixture, 0).contains_key(b"gone".as_slice()));
-    fixture.reassign(TOPIC, &[1, 2, 3]);
-    start_and_settle(&mut fixture, FOLLOWER);
-    assert_replicas_serve(&fixture, &["busy", "kept"]);
-}
-
-#[test]
-fn replica_is_rebuilt_if_it_missed_a_tombstone_of_former_compaction() {
-    let mut fixture = start_partition(&[1, 2, 3], &[("delete.retention.ms", "500")]);
-    put(&mut fixture, "gone", Some("private"));
-    put(&mut fixture, "kept", Some("1"));
-    kill_and_settle(&mut fixture, FOLLOWER);
-    fixture.reassign(TOPIC, &[1, 2]);
-    fixture.run_for_secs(2);
-    put(&mut fixture, "gone", None);
-    write_filler_records(&mut fixture);
-    assert!(!stored_values(&fixture, 0).contains_key(b"gone".as_slice()));
-    set_cleanup_policy(&mut fixture, "delete");
-    fixture.reassign(TOPIC, &[1, 2, 3]);
-    start_and_settle(&mut fixture, FOLLOWER);
-    assert_replicas_serve(&fixture, &["busy", "kept"]);
+    for policy in ["compact", "delete"] {
+        let mut fixture = start_partition(&[1, 2, 3], &[("delete.retention.ms", "500")]);
+        put(&mut fixture, "gone", Some("private"));
+        put(&mut fixture, "kept", Some("1"));
+        kill_and_settle(&mut fixture, FOLLOWER);
+        fixture.reassign(TOPIC, &[1, 2]);
+        fixture.run_for_secs(2);
+        put(&mut fixture, "gone", None);
+        write_filler_records(&mut fixture);
+        assert!(!stored_values(&fixture, 0).contains_key(b"gone".as_slice()));
+        set_cleanup_policy(&mut fixture, policy);
+        fixture.reassign(TOPIC, &[1, 2, 3]);
+        start_and_settle(&mut fixture, FOLLOWER);
+        assert_replicas_serve(&fixture, &["busy", "kept"]);
+    }
 }
 
 #[test]

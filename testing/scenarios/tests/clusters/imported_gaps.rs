@@ -1,6 +1,6 @@
 //! Gaps that a log had before this release first opened it.
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use environment::Disk;
 use environment_sim::Crash;
@@ -194,18 +194,7 @@ fn gap_is_filled_from_follower_if_leader_has_compacted_it() {
 fn follower_that_ends_inside_gap_supplies_its_part() {
     let fixture = &mut write_segments(&[1, 3]);
     leave_to_kafka(fixture, [&[1, 2, 3], &[], &[3, 4]]);
-    let checkpoint = format!("0\n1\n{TOPIC} 0 1\n");
-    for name in [
-        "replication-offset-checkpoint",
-        "recovery-point-offset-checkpoint",
-    ] {
-        write_file(
-            fixture,
-            2,
-            &Path::new("/data").join(name),
-            checkpoint.as_bytes(),
-        );
-    }
+    fixture.checkpoint_log_end(2, TOPIC, 1);
     start_members(fixture, &[0, 1]);
     start_members(fixture, &[2]);
     fixture.set_cluster_default("highwater.gaps.accepted", "1");

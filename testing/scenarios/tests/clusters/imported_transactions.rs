@@ -8,7 +8,7 @@ use scenarios::{
 use types::{Offset, ProducerEpoch, ProducerId};
 
 use crate::imported_gaps::{leave_to_kafka, start_members};
-use crate::one_partition::{TOPIC, put, segment_path, start_partition_in};
+use crate::one_partition::{TOPIC, partition_dir, put, segment_path, start_partition_in};
 use crate::skipped_gaps::Backup;
 
 const PRODUCER: (i64, i16) = (7, 0);
@@ -161,4 +161,20 @@ fn marker_that_returns_on_one_replica_replaces_the_new_ones() {
             assert_eq!(committed_offsets(fixture, member), [0; 0], "{member}");
         }
     }
+}
+
+/// The leader has lost its list of gaps, so it keeps its new marker.
+#[test]
+fn new_marker_of_another_replica_does_not_fill_a_gap() {
+    let fixture = &mut write_log(&[1, 2], &[Transactional, Plain, ABORT, Plain]);
+    let backup = Backup::take(fixture, 4);
+    leave_to_kafka(fixture, [&[1, 2, 3], &[1, 2, 3], &[]]);
+    assert_committed_after_start(fixture, &[0]);
+    fixture.stop_node(2);
+    let list = partition_dir().join("skipped-gaps");
+    fixture.disk(2).remove_file(&list).unwrap();
+    start_members(fixture, &[2]);
+    backup.restart_with(fixture, 0, &[1, 2, 3]);
+    assert_eq!(member_index(fixture.partition(TOPIC, 0).leader), 2);
+    assert_eq!(committed_offsets(fixture, 1), [0; 0]);
 }

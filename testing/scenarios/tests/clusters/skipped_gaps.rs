@@ -1,6 +1,6 @@
 //! Records that return to a gap after the replicas have agreed to skip it.
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use environment::Disk;
 use environment_sim::Crash;
@@ -13,7 +13,7 @@ use crate::imported_gaps::{
 };
 use crate::one_partition::{
     TOPIC, assert_replicas_serve, partition_dir, partition_files, put, restart_with, segment_path,
-    set_cleanup_policy, start_partition, start_seeded_partition, stored_values, write_file,
+    set_cleanup_policy, start_partition, start_seeded_partition, stored_values,
 };
 
 /// The segments that an operator has saved, by base offset.
@@ -36,12 +36,6 @@ impl Backup {
             let written = fixture.disk(member).write_atomically(&path, content);
             written.expect("the directory exists");
         }
-    }
-
-    /// Writes the segments at `bases` into one, as a follower of Kafka may.
-    fn join(&self, fixture: &Fixture, member: usize, bases: &[usize]) {
-        let content = Vec::from_iter(bases.iter().flat_map(|it| self.0[*it].clone()));
-        write_file(fixture, member, &segment_path(0), &content);
     }
 
     pub(crate) fn restart_with(&self, fixture: &mut Fixture, member: usize, bases: &[i64]) {
@@ -73,7 +67,7 @@ fn segment_that_returns_on_one_replica_is_fetched_by_the_others() {
         backup.restart_with(fixture, member, &[1]);
         assert_replicas_serve(fixture, &KEYS);
         assert_gap_is_closed(fixture);
-        assert!(!has_stray(fixture, member));
+        assert!(!has_stray(fixture, member) && !reports_difference(fixture));
     }
 }
 
@@ -130,16 +124,71 @@ fn removed_log_is_kept_if_the_leader_skips_its_records() {
     assert_replicas_serve(fixture, &KEYS);
 }
 
-/// A follower of Kafka has copied the gap into one segment, so only the sizes show it.
+/// Imports a log whose `incomplete` members have a gap inside a segment.
+fn import_with_gap_inside_segment(incomplete: &[usize]) -> Fixture {
+    let mut fixture = write_segments(&[1, 2, 3]);
+    leave_to_kafka(&mut fixture, [&[]; 3]);
+    for &member in incomplete {
+        fixture.leave_gap_inside_segment(member, TOPIC, &[0, 2], 3);
+    }
+    start_members(&mut fixture, &[0, 1, 2]);
+    fixture
+}
+
+fn reports_difference(fixture: &mut Fixture) -> bool {
+    (0..3).any(|member| {
+        fixture
+            .strays_report(member, TOPIC)
+            .contains("differ in size")
+    })
+}
+
+#[test]
+fn difference_between_imported_replicas_is_reported_until_it_is_accepted() {
+    assert!(!reports_difference(
+        &mut import_with_gap_inside_segment(&[])
+    ));
+    assert!(!reports_difference(&mut import_with_gap_inside_segment(&[
+        0, 1, 2
+    ])));
+    for incomplete in [&[0][..], &[2], &[0, 1], &[1, 2]] {
+        let fixture = &mut import_with_gap_inside_segment(incomplete);
+        assert!(reports_difference(fixture), "{incomplete:?}");
+        (0..3).for_each(|member| restart_with(fixture, member, ""));
+        assert!(reports_difference(fixture), "{incomplete:?}");
+        fixture.accept_logs(1);
+        fixture.run_for_secs(5);
+        (0..3).for_each(|member| restart_with(fixture, member, ""));
+        fixture.run_for_secs(80);
+        assert!(!reports_difference(fixture), "{incomplete:?}");
+    }
+}
+
+#[test]
+fn kept_log_is_not_released_by_a_leader_that_returns_no_sizes() {
+    let fixture = &mut import_with_gap_inside_segment(&[1, 2]);
+    fixture.accept_logs(1);
+    fixture.reassign(TOPIC, &[2, 3]);
+    fixture.run_for_secs(20);
+    set_cleanup_policy(fixture, "compact,delete");
+    fixture.run_for_secs(120);
+    assert!(has_stray(fixture, 0));
+}
+
+#[test]
+fn kept_log_still_warns_after_it_is_added_again() {
+    let fixture = &mut import_with_gap_inside_segment(&[1, 2]);
+    fixture.accept_logs(1);
+    for replicas in [&[2, 3][..], &[2, 3, 1]] {
+        fixture.reassign(TOPIC, replicas);
+        fixture.run_for_secs(20);
+    }
+    assert!(reports_difference(fixture));
+}
+
 #[test]
 fn removed_log_is_kept_if_the_leader_has_a_gap_inside_a_segment() {
-    let fixture = &mut write_segments(&[1, 2, 3]);
-    let backup = Backup::take(fixture, 3);
-    leave_to_kafka(fixture, [&[], &[0, 1, 2], &[0, 1, 2]]);
-    for member in [1, 2] {
-        backup.join(fixture, member, &[0, 2]);
-    }
-    start_members(fixture, &[0, 1, 2]);
+    let fixture = &mut import_with_gap_inside_segment(&[1, 2]);
     fixture.reassign(TOPIC, &[2, 3]);
     fixture.run_for_secs(120);
     assert_replicas_serve(fixture, &WITHOUT_SECOND);
@@ -153,16 +202,11 @@ fn removed_log_is_kept_if_the_leader_has_a_gap_inside_a_segment() {
 fn old_replica_keeps_its_part_of_a_gap_if_the_topic_was_never_compacted() {
     let fixture = &mut write_segments(&[1, 2, 3]);
     fixture.alter_config((TOPIC_RESOURCE, TOPIC), "delete.retention.ms", "1");
-    let backup = Backup::take(fixture, 4);
-    leave_to_kafka(fixture, [&[0, 1, 2, 3], &[0, 1, 2, 3], &[2, 3, 4]]);
+    leave_to_kafka(fixture, [&[], &[], &[2, 3, 4]]);
     for member in [0, 1] {
-        backup.join(fixture, member, &[0, 3]);
+        fixture.leave_gap_inside_segment(member, TOPIC, &[0, 3], 4);
     }
-    let checkpoint = format!("0\n1\n{TOPIC} 0 2\n");
-    for name in ["replication", "recovery-point"] {
-        let path = PathBuf::from(format!("/data/{name}-offset-checkpoint"));
-        write_file(fixture, 2, &path, checkpoint.as_bytes());
-    }
+    fixture.checkpoint_log_end(2, TOPIC, 2);
     start_members(fixture, &[0, 1]);
     start_members(fixture, &[2]);
     assert_eq!(batch_offsets(fixture, 2), [0, 1, 3, 4]);
@@ -184,16 +228,23 @@ fn gap_is_skipped_again_if_its_source_fails() {
     assert_replicas_serve(fixture, &KEYS);
 }
 
-/// Only the leader has compacted the log before the topic's policy changes.
-#[test]
-fn gaps_of_former_compaction_are_neither_listed_nor_filled() {
-    let fixture = &mut start_partition(&[1, 3], &[]);
-    restart_with(fixture, 2, "log.cleaner.enable=false\n");
+/// Changes the policy of a topic after only broker 1 has compacted it. Broker 3 has all records.
+fn compact_on_leader_only() -> Fixture {
+    let mut fixture = start_partition(&[1, 3], &[]);
+    restart_with(&mut fixture, 2, "log.cleaner.enable=false\n");
     for key in ["a", "b", "b", "c", "d"] {
-        put(fixture, key, Some("value"));
+        put(&mut fixture, key, Some("value"));
     }
     fixture.run_for_secs(10);
-    set_cleanup_policy(fixture, "delete");
+    set_cleanup_policy(&mut fixture, "delete");
+    fixture
+}
+
+#[test]
+fn gaps_of_former_compaction_are_neither_listed_nor_filled() {
+    let fixture = &mut compact_on_leader_only();
+    // A response then starts at the gap.
+    restart_with(fixture, 1, "replica.fetch.max.bytes=1\n");
     fixture.reassign(TOPIC, &[2, 3]);
     fixture.run_for_secs(40);
     for member in [1, 2] {
@@ -208,14 +259,8 @@ fn gaps_of_former_compaction_are_neither_listed_nor_filled() {
 /// The last two replicas differ, although neither has run a cleaner or had the former policy.
 #[test]
 fn copies_of_formerly_compacted_log_are_not_compared() {
-    let fixture = &mut start_partition(&[1, 3], &[]);
-    restart_with(fixture, 2, "log.cleaner.enable=false\n");
-    for key in ["a", "b", "b", "c", "d"] {
-        put(fixture, key, Some("value"));
-    }
-    fixture.run_for_secs(10);
-    set_cleanup_policy(fixture, "delete");
-    // The second broker copies the third's log, and the third then copies the first's.
+    let fixture = &mut compact_on_leader_only();
+    // Broker 2 copies the log of broker 3. Broker 3 is then replaced by a copy of broker 1.
     fixture.stop_node(0);
     fixture.first_broker = 2;
     fixture.run_for_secs(10);

@@ -49,7 +49,8 @@ pub(super) const SETTINGS: &[Setting] = &[
         .dynamic_only()
         .doc(
             "When `highwater cluster accept-logs` last ran, in Unix milliseconds. A new value ends \
-             the warnings about partitions that have continued with an empty or older log.",
+             the warnings about partitions that have continued with an empty or older log, or \
+             whose replicas differ.",
         ),
     Setting::highwater_only("highwater.metrics.listener", Kind::Text, "").doc(
         "HOST:PORT on which Prometheus metrics are served at /metrics. If not set, no metrics are \

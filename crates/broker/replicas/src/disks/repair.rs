@@ -23,7 +23,7 @@ use metadata::{Image, PartitionRegistration};
 use partition_log::{LogError, Repair};
 use records::Batch;
 use timeline_core::Cause;
-use types::{BrokerId, Instant, Offset};
+use types::{BrokerId, Offset};
 
 use self::wire::{decode_batches, repair_request};
 use crate::disks::jobs::DiskJob;
@@ -72,12 +72,10 @@ struct Attempt {
     first_corrupt: Option<Offset>,
 }
 
-/// The replicas that need repair. Both locks are leaf locks.
+/// The replicas that need repair. A leaf lock.
 #[derive(Debug, Default)]
 pub(crate) struct Repairs {
     state: Mutex<BTreeMap<PartitionKey, RepairState>>,
-    /// When the other ISR members must next be searched for a replica's skipped gaps.
-    searches: Mutex<BTreeMap<PartitionKey, Instant>>,
 }
 
 #[derive(Debug)]

@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 
 use metadata::Topic;
-use partition_log::{Stray, TailCause};
+use partition_log::{LeaderComparison, Stray, TailCause};
 
 use crate::Replicas;
 use crate::partitions::substitutes::Cause;
@@ -21,7 +21,21 @@ impl Replicas {
         strays
             .filter_map(|it| self.describe_stray(topic, &it))
             .chain(self.describe_missing_logs(topic))
+            .chain(self.describe_size_differences(topic))
             .collect()
+    }
+
+    fn describe_size_differences(&self, topic: &Topic) -> impl Iterator<Item = String> {
+        topic.partitions.iter().filter_map(|(&index, _)| {
+            let hosted = self.partitions.get(topic.id, index)?;
+            let comparison = hosted.lock_unless_stalled()?.log.leader_comparison();
+            (comparison == LeaderComparison::Differs).then(|| {
+                format!(
+                    "{index} set_aside_difference its log and a leader's differ in size, so one of \
+                     them lacks records"
+                )
+            })
+        })
     }
 
     /// Describes the logs that may be elsewhere: on another volume, in a backup or on a broker.

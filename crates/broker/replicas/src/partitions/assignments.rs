@@ -7,7 +7,7 @@ use metadata::{
     ConfigResource, Delta, Image, PartitionChange, PartitionRegistration, TopicRemoval,
     UNACCEPTED_ROLLBACK,
 };
-use partition_log::{Disposal, LogDirectory};
+use partition_log::{Disposal, LeaderComparison, LogDirectory};
 use replica_core::{Assignment, Impairment, LeaderRecovery};
 use types::{LeaderEpoch, PartitionIndex, Timestamp, TopicId, TopicPartition};
 
@@ -37,6 +37,9 @@ impl Replicas {
         self.substitutes.apply(self.shared.id, image, delta);
         if delta.sets_cluster_default(image, metadata::ACCEPTED_GAPS_SETTING) {
             self.accept_imported_gaps(cx);
+        }
+        if delta.sets_cluster_default(image, metadata::ACCEPTED_LOGS_SETTING) {
+            self.accept_size_differences(cx);
         }
         let records_rewinds = image.is_in_recorded_term();
         affected.extend(self.substitutes.set_rewinds_recorded(records_rewinds));
@@ -221,7 +224,11 @@ impl Replicas {
         state.is_rewound &= state.replica.leader().is_none();
         state.is_rewound |= after.awaits_branch_of_rewind();
         let has_skipped_gaps = !state.log.skipped_gaps().is_empty();
+        let needs_comparison = state.log.leader_comparison() != LeaderComparison::Unneeded;
         drop(state);
+        if needs_comparison {
+            self.schedule_size_comparison(cx, (topic_id, index));
+        }
         if has_skipped_gaps {
             self.schedule_gap_search(cx, (topic_id, index));
         }

@@ -336,12 +336,7 @@ impl HostedPartition {
             self.note_tiered();
         }
         let applied = self.change(now, effects, |hosted| {
-            let was_compacted = hosted.log.topic_was_compacted();
-            hosted.log.set_config(settings.log.clone());
-            let mut applied = match was_compacted {
-                true => hosted.log.record_compaction(),
-                false => Ok(()),
-            };
+            let mut applied = hosted.log.set_config(settings.log.clone());
             if settings.log.discards_remote {
                 // Disabling tiered storage deletes the records that are only remote.
                 let start = hosted.log.local_start_offset();

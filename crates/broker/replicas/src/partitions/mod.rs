@@ -28,6 +28,7 @@ mod proposals;
 mod read;
 mod removal;
 mod share_read;
+mod size_comparison;
 pub(crate) mod substitutes;
 mod table;
 mod transactions;

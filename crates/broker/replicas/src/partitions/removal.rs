@@ -24,6 +24,7 @@ use protocol::messages::offset_for_leader_epoch::{
 };
 use types::{BrokerId, Instant, LeaderEpoch, Now, Offset, TopicId};
 
+use super::size_comparison::leader_sizes;
 use crate::disks::checkpoints::on_checkpoint_error;
 use crate::monitoring::losses::Elections;
 use crate::runtime::calls::LANE_REPAIR;
@@ -318,18 +319,19 @@ impl Replicas {
 
     /// Returns whether `log` may have records in a gap of the leader's log (blocking).
     fn is_larger(&self, log: &RemovedLog, leader: &EpochEndOffset) -> bool {
-        let is_comparable =
-            !log.removal.was_compacted && leader.leader_epoch == log.removal.end.epoch.0;
-        let sizes = leader.sizes.iter().map(|it| {
-            (
-                Offset(it.start_offset)..Offset(it.end_offset),
-                it.bytes.cast_unsigned(),
-            )
-        });
-        let directory = self
-            .online_directory(log.directory)
-            .filter(|_| is_comparable);
-        directory.is_some_and(|it| it.is_removed_log_larger(&log.path, sizes).unwrap_or(true))
+        let PendingRemoval {
+            end, was_compacted, ..
+        } = log.removal;
+        let sizes = match !was_compacted && leader.leader_epoch == end.epoch.0 {
+            true => leader_sizes(leader),
+            false => Vec::new(),
+        };
+        let compared_start = sizes.first().map_or(end.end_offset, |it| it.0.start);
+        let is_complete = compared_start <= Offset(leader.log_start_offset);
+        (self.online_directory(log.directory)).is_some_and(|it| {
+            it.may_exceed_leader(&log.path, &sizes, is_complete)
+                .unwrap_or(true)
+        })
     }
 
     /// Ends the wait for the logs of a deleted topic.

@@ -81,6 +81,7 @@ impl TimerEvent {
                 | Task::Scrub
                 | Task::Repair
                 | Task::SkippedGaps
+                | Task::SizeComparisons
                 | Task::Compact
                 | Task::CompactStep
                 | Task::MoveReplicas
@@ -145,6 +146,8 @@ pub enum Task {
     Repair,
     /// Asks the other replicas for the records of the gaps that reads skip.
     SkippedGaps,
+    /// Compares the sizes of imported logs with their leaders'.
+    SizeComparisons,
     Compact,
     /// Resumes paused cleanings.
     CompactStep,

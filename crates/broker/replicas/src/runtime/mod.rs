@@ -7,6 +7,7 @@ pub mod controllers;
 pub mod deadlines;
 pub mod epoch_request;
 pub mod offload;
+pub(crate) mod partition_queue;
 pub(crate) mod quorum_voters;
 pub mod return_address;
 pub mod shared;

@@ -16,7 +16,8 @@ use crate::Replicas;
 use crate::partitions::HostedPartition;
 use crate::runtime::context::Context;
 
-/// Bounds a response. Another replica has only recent segments locally.
+/// The maximum number of remote segments whose sizes are compared with another replica. That
+/// replica normally has only the newest ones locally.
 const SIZES_MAX: usize = 1000;
 
 impl Replicas {

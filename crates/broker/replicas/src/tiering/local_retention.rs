@@ -99,26 +99,41 @@ impl TieredReplica<'_> {
         for copy in copies {
             let checked = async {
                 self.task.check_objects(&self.partition, &copy).await?;
-                let is_copy = self.confirm_content(&copy, evidence).await?;
-                if is_copy {
-                    self.check_completeness(&self.partition, &copy, lineage)
-                        .await?;
-                }
-                Ok::<_, TierProblem>(is_copy)
+                self.confirm_content(&copy, evidence).await
             };
-            match checked.await {
-                Ok(true) => {}
+            let (problem, may_replace) = match checked.await {
+                Ok(true) => match self
+                    .check_completeness(&self.partition, &copy, lineage)
+                    .await
+                {
+                    Ok(()) => continue,
+                    // The copy is intact, and may have the records of a gap in this log.
+                    Err(problem) => (problem, !self.has_unlisted_gap(&copy, lineage).await?),
+                },
                 Ok(false) => return Err(TierProblem::local("a copy has other records")),
-                Err(problem) if problem.is_loss() => {
-                    self.task.verify_store(self.shard).await?;
-                    self.replace_copy(&copy, lineage).await?;
-                    let message = format!("{}, so its local segment is kept", problem.message);
-                    return Err(TierProblem::new(problem.kind, message));
-                }
-                Err(problem) => return Err(problem),
+                Err(problem) => (problem, true),
+            };
+            if !problem.is_loss() {
+                return Err(problem);
             }
+            if may_replace {
+                self.task.verify_store(self.shard).await?;
+                self.replace_copy(&copy, lineage).await?;
+            }
+            let message = format!("{}, so its local segment is kept", problem.message);
+            return Err(TierProblem::new(problem.kind, message));
         }
         Ok(())
+    }
+
+    async fn has_unlisted_gap(
+        &self,
+        copy: &SegmentMetadata,
+        lineage: &Lineage,
+    ) -> Result<bool, TierProblem> {
+        let offsets = copy.start_offset.max(lineage.local_start)..copy.end_offset.next();
+        self.change(move |state, _| state.log.has_unlisted_gap(offsets))
+            .await
     }
 
     /// Uploads the records of a lost copy again, if this is the leader and has all of them.

@@ -4,6 +4,7 @@
 //! log continues after it. Until that is known, the leader serves nobody and does not report that
 //! it has recovered (KIP-704), so its successor or its next start repeats the comparison.
 
+use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -21,6 +22,12 @@ use crate::partitions::{HostedPartition, PartitionState};
 use crate::runtime::context::Context;
 
 const RETRY_DELAY: Duration = Duration::from_millis(500);
+
+/// The part of a leader's log that is compared with the uploaded records.
+struct LocalRecords {
+    last_epoch: Option<LeaderEpoch>,
+    offsets: Range<Offset>,
+}
 
 impl PartitionState {
     /// Returns whether this is a leader that cannot serve clients before it has its remote records.
@@ -55,13 +62,15 @@ impl PartitionState {
         self.log.config().tiered && !self.settings.topic.unclean_leader_election_enable
     }
 
-    /// Returns the epoch of the last record and the log end offset, or `None` if the leader has no
-    /// reason to wait any more.
-    fn end_to_compare(&mut self) -> Result<Option<(Option<LeaderEpoch>, Offset)>, LogError> {
-        let end = self.log.log_end_offset();
-        let epoch = self.log.epochs()?.epoch_for_offset(Offset(end.0 - 1));
+    /// Returns `None` if the leader has no reason to wait any more.
+    fn log_to_compare(&mut self) -> Result<Option<LocalRecords>, LogError> {
+        let (start, end) = (self.log.log_start_offset(), self.log.log_end_offset());
+        let local = LocalRecords {
+            last_epoch: self.log.epochs()?.epoch_for_offset(Offset(end.0 - 1)),
+            offsets: start..end,
+        };
         // An unfinished restore has catalogued only some of the records.
-        Ok((self.waits_for_remote_storage() && !self.is_restoring()).then_some((epoch, end)))
+        Ok((self.waits_for_remote_storage() && !self.is_restoring()).then_some(local))
     }
 }
 
@@ -122,16 +131,16 @@ async fn recover(
 
 impl TieredReplica<'_> {
     async fn adopt_newer_records(&self, term: Term) -> Result<(), TierProblem> {
-        let Some((epoch, log_end)) = self.change(|state, _| state.end_to_compare()).await? else {
+        let Some(local) = self.change(|state, _| state.log_to_compare()).await? else {
             return Ok(());
         };
+        let (epoch, log_start, log_end) =
+            (local.last_epoch, local.offsets.start, local.offsets.end);
         if !self.task.shared.config.tiering.enabled {
             return Err(TierProblem::disabled());
         }
         let is_newer = |last, end| (last, end) > (epoch, log_end) && last < Some(term.epoch);
         // A log cannot continue after records that are all below its start.
-        let log_start = self.change(|state, _| Ok(state.log.log_start_offset()));
-        let log_start = log_start.await?;
         let is_wanted = |last, end| end > log_start && is_newer(last, end);
         let Some(source) = self.task.find_source(&self.partition, is_wanted).await? else {
             return Ok(());

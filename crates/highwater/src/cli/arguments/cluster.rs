@@ -62,7 +62,8 @@ pub(crate) enum ClusterCommand {
         #[arg(long)]
         accept_loss: bool,
     },
-    /// End the warnings about partitions that have continued with an empty or older log.
+    /// End the warnings about partitions that have continued with an empty or older log, or whose
+    /// replicas differ.
     AcceptLogs {
         /// Also skip the gaps of imported logs, although a removed replica may have their records.
         #[arg(long)]

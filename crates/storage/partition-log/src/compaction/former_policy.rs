@@ -8,7 +8,7 @@ use crate::log::PartitionLog;
 use crate::names::FORMER_COMPACTION_MARKER;
 
 /// Whether a topic is known to have had the `compact` policy.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum CompactionHistory {
     Unknown,
     Compacted,

@@ -529,7 +529,7 @@ fn concurrent_log_change_is_not_overwritten_by_cleaning() {
                 compacted: false,
                 ..config()
             };
-            fixture.log().set_config(Arc::new(config));
+            fixture.log().set_config(Arc::new(config)).unwrap();
         },
         |fixture| {
             let now = fixture.now;
@@ -600,10 +600,10 @@ fn toggling_cleanup_policy_during_cleaning_keeps_latest_values() {
             retention_bytes: Some(5000),
             ..config()
         };
-        fixture.log().set_config(Arc::new(delete_policy));
+        fixture.log().set_config(Arc::new(delete_policy)).unwrap();
         fixture.log().enforce_retention(end, now).unwrap();
         let records_before = fixture.records();
-        fixture.log().set_config(Arc::new(config()));
+        fixture.log().set_config(Arc::new(config())).unwrap();
         for _ in 0..1000 {
             cleaning.run().unwrap();
             let progress = fixture.log().continue_cleaning(&cleaning, now).unwrap();
@@ -676,7 +676,7 @@ fn cleanable_range_respects_lag_settings_and_last_stable_offset() {
         min_compaction_lag_ms: Duration::from_secs(3600),
         ..config()
     };
-    fixture.log().set_config(Arc::new(with_min_lag));
+    fixture.log().set_config(Arc::new(with_min_lag)).unwrap();
     assert!(fixture.log().cleanable(Offset::MAX, now).unwrap().is_none());
     fixture.advance_time(Duration::from_secs(3601));
     let now = fixture.now;
@@ -686,7 +686,7 @@ fn cleanable_range_respects_lag_settings_and_last_stable_offset() {
         max_compaction_lag_ms: Some(Duration::from_secs(3600)),
         ..config()
     };
-    fixture.log().set_config(Arc::new(old));
+    fixture.log().set_config(Arc::new(old)).unwrap();
     let cleanable = fixture.log().cleanable(Offset::MAX, now).unwrap().unwrap();
     assert!(cleanable.is_overdue && cleanable.is_due(1.0));
     assert_eq!(

@@ -87,7 +87,7 @@ fn accepted_rest_of_repaired_gap_is_not_lost_after_machine_crash() {
         // The repair then extends the preceding segment.
         let mut config = small_config();
         config.segment_bytes *= 2;
-        log.set_config(Arc::new(config));
+        log.set_config(Arc::new(config)).unwrap();
         let repair = log.repair(gap.start, &batches[..1]).unwrap();
         repair.file().sync_data().unwrap();
         assert!(log.finish_repair(&repair).unwrap());

@@ -125,7 +125,7 @@ fn missing_segment_expires_with_the_next_one() {
         let (now, log) = (fixture.now, fixture.log());
         log.enforce_retention(Offset(80), now).unwrap();
         assert_eq!(log.log_start_offset(), Offset::ZERO);
-        log.set_config(Arc::new(config));
+        log.set_config(Arc::new(config)).unwrap();
         log.enforce_retention(Offset(80), now).unwrap();
         assert_eq!(log.corrupt_ranges(), []);
     }

@@ -129,9 +129,23 @@ fn removed_log_has_the_same_sizes_as_an_open_one() {
                 .unwrap()
                 .unwrap();
             let is_larger =
-                |bytes| handle.is_removed_log_larger(&stray.path, [(offsets.clone(), bytes)]);
+                |bytes| handle.may_exceed_leader(&stray.path, &[(offsets.clone(), bytes)], true);
             assert!(!is_larger(bytes).unwrap());
             assert!(bytes == 0 || is_larger(bytes - 1).unwrap());
         }
     }
+    let handle = removed.directory().handle();
+    let is_kept = [false, true].map(|it| handle.may_exceed_leader(&stray.path, &[], it).unwrap());
+    assert_eq!(is_kept, [true, false]);
+}
+
+#[test]
+fn only_a_gap_that_the_leader_has_not_marked_is_unlisted() {
+    let (_, batches) = leader();
+    let (follower, gap) = &mut copy_with_gap(&batches[..5]);
+    copy(follower, &batches[6..]);
+    let unlisted = batches[5].header().base_offset;
+    let ends = [gap.end, unlisted, unlisted.next(), END];
+    let found = ends.map(|end| follower.log().has_unlisted_gap(Offset::ZERO..end).unwrap());
+    assert_eq!(found, [false, false, true, true]);
 }

@@ -265,7 +265,7 @@ fn segments_below_the_start_are_deleted_after_tiering_is_disabled() {
     let mut fixture = filled(tiered_config());
     let (now, size) = (fixture.now, fixture.log().size_bytes());
     fixture.log().advance_log_start(Offset(150), now).unwrap();
-    fixture.log().set_config(Arc::new(small_config()));
+    fixture.log().set_config(Arc::new(small_config())).unwrap();
     fixture.directory().write_checkpoints().unwrap();
     fixture.log().delete_segments_below_start(now).unwrap();
     assert!(fixture.log().size_bytes() < size / 2);
@@ -279,7 +279,8 @@ fn log_is_not_compacted_while_it_has_remote_records() {
     log.set_config(Arc::new(LogConfig {
         compacted: true,
         ..small_config()
-    }));
+    }))
+    .unwrap();
     assert!(log.cleanable(Offset(180), now).unwrap().is_none());
     log.advance_log_start(local_start, now).unwrap();
     assert!(log.cleanable(Offset(180), now).unwrap().is_some());
@@ -309,7 +310,7 @@ fn formerly_tiered_log_has_no_remote_part_after_a_crash() {
     let (local_start, now) = (delete_copied(&mut fixture, 50), fixture.now);
     let config = Arc::new(small_config());
     fixture.config = Arc::clone(&config);
-    fixture.log().set_config(config);
+    fixture.log().set_config(config).unwrap();
     for start in [local_start, Offset(150)] {
         fixture.log().advance_log_start(start, now).unwrap();
     }

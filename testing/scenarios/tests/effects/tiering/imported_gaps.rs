@@ -7,6 +7,10 @@ use records::Batch;
 
 use super::*;
 
+fn segment_path(base: i64) -> PathBuf {
+    format!("/data/{TOPIC}-0/{base:020}.log").into()
+}
+
 /// Restarts the broker with a log as Kafka leaves it, and without the segments at `bases`.
 fn import_without(fixture: &mut Fixture, bases: &[i64]) {
     fixture.stop_node(0);
@@ -78,7 +82,7 @@ fn segment_that_returns_after_the_upload_of_its_gap_is_uploaded() {
     fixture.alter_config(TEST_TOPIC, "remote.copy.lag.bytes", "1000000");
     write_segments(fixture, TOPIC, 4);
     let disk = fixture.disk(0);
-    let path = PathBuf::from(format!("/data/{TOPIC}-0/{:020}.log", 1));
+    let path = segment_path(1);
     let segment = disk.read(&path).unwrap();
     import_without(fixture, &[1]);
     fixture.alter_config(TEST_TOPIC, "remote.copy.lag.bytes", "0");
@@ -104,11 +108,7 @@ fn removed_log_is_kept_if_the_store_lacks_its_records() {
     write_segments(fixture, TOPIC, 5);
     fixture.run_for_secs(2);
     (0..2).rev().for_each(|member| fixture.stop_node(member));
-    let path = |base: i64| PathBuf::from(format!("/data/{TOPIC}-0/{base:020}.log"));
-    let disk = fixture.disk(0);
-    let content = [0, 2].map(|base| disk.read(&path(base)).unwrap()).concat();
-    fixture.leave_log_to_kafka(0, TOPIC, &[0, 1, 2]);
-    disk.write_atomically(&path(0), &content).unwrap();
+    fixture.leave_gap_inside_segment(0, TOPIC, &[0, 2], 3);
     // Only a recovery marks the gap, which the upload requires.
     fixture.imitate_crash_of_kafka(0);
     (0..2).for_each(|member| fixture.start_node(member));
@@ -127,4 +127,36 @@ fn removed_log_is_kept_if_the_store_lacks_its_records() {
         strays.contains("add this broker to the replicas"),
         "{strays}"
     );
+}
+
+/// The object has offsets 0 and 1, and the local segment is replaced by one with 0, 2 and 3.
+#[test]
+fn larger_segment_does_not_replace_an_object_that_has_its_gap() {
+    let fixture = &mut start("", &ConfigSource::Unset);
+    fixture.alter_config(TEST_TOPIC, "remote.copy.lag.bytes", "1000000");
+    write_segments(fixture, TOPIC, 5);
+    fixture.stop_node(0);
+    let backup = [0, 1, 2, 3].map(|base| {
+        let path = segment_path(base);
+        (fixture.disk(0).read(&path).unwrap(), path)
+    });
+    let import = |fixture: &mut Fixture, kept: &[i64]| {
+        fixture.leave_gap_inside_segment(0, TOPIC, kept, 4);
+        fixture.imitate_crash_of_kafka(0);
+        fixture.start_node(0);
+        fixture.run_for_secs(20);
+    };
+    import(fixture, &[0, 1]);
+    fixture.alter_config(TEST_TOPIC, "remote.copy.lag.bytes", "0");
+    wait_for_uploads(fixture, 0, 4);
+    let object = log_object(fixture, 0);
+    fixture.stop_node(0);
+    for (content, path) in backup {
+        fixture.disk(0).write_atomically(&path, &content).unwrap();
+    }
+    import(fixture, &[0, 2, 3]);
+    fixture.alter_config(TEST_TOPIC, "local.retention.bytes", "1");
+    fixture.run_for_secs(60);
+    assert_eq!(log_object(fixture, 0), object);
+    assert!(problems(fixture).contains("so its local segment is kept"));
 }

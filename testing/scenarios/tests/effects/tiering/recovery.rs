@@ -125,6 +125,35 @@ fn uncommitted_tail_loses_against_uploaded_records_of_later_epoch() {
 }
 
 #[test]
+fn uploaded_records_of_later_epoch_are_ignored_below_the_log_start_offset() {
+    let fixture = &mut start_with_replicas(Store::Kraft, 2, true);
+    fixture.stop_node(2);
+    // The catalogue does not learn of the new records, or of their deletion.
+    set_store_availability(fixture, StoreAvailability::Down);
+    write_segments(fixture, TOPIC, 8);
+    fixture.disconnect(0, 1);
+    fixture.send_to(1, 2, &scenarios::delete_records_request(TOPIC, 12));
+    fixture.run_for_secs(6);
+    fixture.cluster.crash(1, Crash::Process);
+    fixture.heal();
+    set_store_availability(fixture, StoreAvailability::default());
+    fixture.first_broker = 2;
+    fixture.start_node(2);
+    fixture.run_for_secs(20);
+    assert!(fixture.try_elect_uncleanly(0));
+    time_until(fixture, |it| list_offset(it, TOPIC, -1) == (0, 6));
+    write_segments(fixture, TOPIC, 4);
+    wait_for_uploads(fixture, 8, 9);
+    fixture.stop_node(2);
+    fixture.first_broker = 1;
+    fixture.start_node(1);
+    fixture.run_for_secs(20);
+    assert!(fixture.try_elect_uncleanly(0));
+    time_until(fixture, |it| list_offset(it, TOPIC, -1) == (0, 14));
+    assert_eq!(list_offset(fixture, TOPIC, -2), (0, 12));
+}
+
+#[test]
 fn empty_replica_waits_until_catalogue_exposes_all_committed_records() {
     let properties = format!(
         "{PROPERTIES}{SHORT_LOCAL_LOG}replica.high.watermark.checkpoint.interval.ms=3600000\n"

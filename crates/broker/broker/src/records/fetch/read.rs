@@ -165,7 +165,8 @@ impl FetchHandler {
                         PartitionRead::failed(key, error_map::read_error(&failure));
                     partition_read.data.aborted_transactions = None;
                     if let ReadFailure::ImportedGap { end } = failure {
-                        // No other error has this offset. Another i64 would slow every fetch.
+                        // No other error sets this field. A separate field would enlarge every
+                        // response in memory.
                         partition_read.data.log_start_offset = end.0;
                     }
                     add_leader_hint(&self.shared, topic.id, partition_read)

@@ -6,28 +6,26 @@
 
 use std::ops::Range;
 use std::sync::Arc;
-use std::time::Duration;
 
 use partition_log::is_replacement_marker;
 use protocol::ErrorCode;
-use types::{BrokerId, Instant, Offset};
+use types::{BrokerId, Offset};
 
 use super::wire::{FetchResult, decode_batches, has_error, repair_request};
 use super::{BACKOFF_MAX, BACKOFF_MIN};
 use crate::partitions::HostedPartition;
 use crate::runtime::context::Context;
-use crate::runtime::deadlines::{Task, TimerEvent};
-use crate::{PartitionKey, Replicas, locked};
+use crate::{PartitionKey, Replicas};
 
 /// Leaves room for the replacement markers that may precede a record.
 const FETCH_BYTES_MAX: i32 = 16 << 10;
 
-/// The search of one replica for the gaps of a log.
+/// The search for the gaps of one log.
 struct Search {
+    key: PartitionKey,
     hosted: Arc<HostedPartition>,
-    source: BrokerId,
-    /// The gaps that the source has not been asked for yet.
-    gaps: Vec<Range<Offset>>,
+    /// The replicas that have not been asked yet, each with a gap.
+    remaining: Vec<(BrokerId, Range<Offset>)>,
 }
 
 impl Search {
@@ -46,77 +44,78 @@ impl Search {
 impl Replicas {
     /// Schedules a search for a partition that has changed.
     pub(crate) fn schedule_gap_search(&self, cx: &mut Context<'_>, key: PartitionKey) {
-        self.search_after(cx, key, BACKOFF_MIN);
+        (self.gap_searches).schedule(&self.shared, cx, key, BACKOFF_MIN);
     }
 
     /// Schedules a search that follows an unsuccessful one, or an acceptance.
     pub(super) fn repeat_gap_search(&self, cx: &mut Context<'_>, key: PartitionKey) {
-        self.search_after(cx, key, BACKOFF_MAX);
-    }
-
-    fn search_after(&self, cx: &mut Context<'_>, key: PartitionKey, delay: Duration) {
-        let at = cx.now.instant + delay;
-        match locked(&self.repairs.searches)
-            .entry(key)
-            .or_insert(Instant::NEVER)
-        {
-            due if at < *due => *due = at,
-            _ => return,
-        }
-        let event = TimerEvent::Task(Task::SkippedGaps);
-        self.shared.deadlines.schedule(at, event, cx.out);
+        (self.gap_searches).schedule(&self.shared, cx, key, BACKOFF_MAX);
     }
 
     /// Starts the searches that are due.
     pub fn search_for_skipped_gaps(&self, cx: &mut Context<'_>) {
-        let (image, local, now) = (self.shared.image.load(), self.shared.id, cx.now.instant);
-        let due = Vec::from_iter(locked(&self.repairs.searches).extract_if(.., |_, at| *at <= now));
-        for ((topic_id, index), _) in due {
-            let partition = image.partition(topic_id, index);
-            let Some((partition, hosted)) = partition.zip(self.partitions.get(topic_id, index))
-            else {
-                continue;
-            };
-            let gaps = hosted.lock().log.skipped_gaps();
-            for &source in partition.in_sync.iter().filter(|it| **it != local) {
-                let search = Search {
-                    hosted: Arc::clone(&hosted),
-                    source,
-                    gaps: gaps.clone(),
-                };
-                self.continue_search(cx, search);
+        for key in self.gap_searches.start_due(cx.now.instant) {
+            match self.plan_search(key) {
+                Some(search) => self.continue_search(cx, search),
+                None => self.gap_searches.finish(&self.shared, cx, key),
             }
         }
     }
 
+    fn plan_search(&self, key: PartitionKey) -> Option<Search> {
+        let (image, hosted) = (self.shared.image.load(), self.partitions.get(key.0, key.1)?);
+        let gaps = hosted.lock().log.skipped_gaps();
+        let in_sync = image.partition(key.0, key.1)?.in_sync.iter().copied();
+        let remaining = in_sync
+            .filter(|source| *source != self.shared.id)
+            .flat_map(|source| gaps.iter().map(move |gap| (source, gap.clone())));
+        Some(Search {
+            key,
+            hosted,
+            remaining: remaining.collect(),
+        })
+    }
+
     fn continue_search(&self, cx: &mut Context<'_>, mut search: Search) {
-        let Some(gap) = search.gaps.pop() else { return };
-        let key = (search.hosted.topic_id, search.hosted.name.partition);
-        let Some(to) = self.repair_target(search.source) else {
-            return self.repeat_gap_search(cx, key);
+        let Some((source, gap)) = search.remaining.pop() else {
+            return self.gap_searches.finish(&self.shared, cx, search.key);
         };
-        let request = repair_request(key, gap.start, FETCH_BYTES_MAX);
+        let Some(to) = self.repair_target(source) else {
+            return self.skip_source(cx, search, source);
+        };
+        let request = repair_request(search.key, gap.start, FETCH_BYTES_MAX);
         self.calls
             .send(cx, to, request, move |replicas, cx, result| {
                 match search.finds_records(&result, &gap) {
                     Some(true) => replicas.offload(cx, move |replicas, cx| {
-                        replicas.reopen_gap(cx, &search, &gap);
+                        replicas.reopen_gap(cx, &search, source, &gap);
                         replicas.continue_search(cx, search);
                     }),
                     Some(false) => replicas.continue_search(cx, search),
+                    None if result.is_err() => replicas.skip_source(cx, search, source),
                     None => {
-                        replicas.repeat_gap_search(cx, key);
-                        if result.is_ok() {
-                            replicas.continue_search(cx, search);
-                        }
+                        replicas.repeat_gap_search(cx, search.key);
+                        replicas.continue_search(cx, search);
                     }
                 }
             });
     }
 
-    fn reopen_gap(&self, cx: &mut Context<'_>, search: &Search, gap: &Range<Offset>) {
-        let Search { hosted, source, .. } = search;
-        let key = (hosted.topic_id, hosted.name.partition);
+    /// Leaves a source that cannot be reached to the next search.
+    fn skip_source(&self, cx: &mut Context<'_>, mut search: Search, source: BrokerId) {
+        search.remaining.retain(|(id, _)| *id != source);
+        self.repeat_gap_search(cx, search.key);
+        self.continue_search(cx, search);
+    }
+
+    fn reopen_gap(
+        &self,
+        cx: &mut Context<'_>,
+        search: &Search,
+        source: BrokerId,
+        gap: &Range<Offset>,
+    ) {
+        let (key, hosted) = (search.key, &search.hosted);
         if self.replica_to_repair(key, hosted.serial).is_none() {
             return;
         }

@@ -10,39 +10,59 @@ use super::Stray;
 use crate::directory::{DirectoryHandle, read_if_present};
 use crate::error::{IoContext as _, LogError};
 use crate::index::{Entry as _, OffsetEntry};
-use crate::names::{FileKind, file_path};
+use crate::names::{DIFFERENCE_MARKER, FileKind, file_path};
 use crate::scan::HeaderScan;
 
 impl DirectoryHandle {
-    /// Returns whether the removed log at `path` has more bytes than `sizes` in any of their offset
-    /// ranges (blocking).
-    pub fn is_removed_log_larger(
+    /// Returns whether the removed log at `path` may have records that its leader lacks (blocking).
+    ///
+    /// `sizes` are the leader's sizes of ascending offset ranges. A log that was once larger counts
+    /// as such until a comparison `is_complete`, because a later leader may return no sizes.
+    pub fn may_exceed_leader(
         &self,
         path: &Path,
-        sizes: impl IntoIterator<Item = (Range<Offset>, u64)>,
+        sizes: &[(Range<Offset>, u64)],
+        is_complete: bool,
     ) -> Result<bool, LogError> {
         let Some(stray) = self.strays(|it| it.path == path).pop() else {
             return Ok(false);
         };
-        let segments = stray.segments(self.disk())?;
+        let (disk, marker) = (self.disk(), path.join(DIFFERENCE_MARKER));
+        if !sizes.is_empty() && stray.is_larger(disk, sizes)? {
+            let created = disk.open(&marker, OpenMode::Create);
+            created.context(|| format!("creating {}", marker.display()))?;
+            return Ok(true);
+        }
+        Ok(!is_complete && disk.exists(&marker))
+    }
+}
+
+impl Stray {
+    fn is_larger(&self, disk: &dyn Disk, sizes: &[(Range<Offset>, u64)]) -> Result<bool, LogError> {
+        let segments = self.segments(disk)?;
         let bytes_before = |offset| {
             let count = segments.partition_point(|(base, _)| *base <= offset);
             let Some((last, earlier)) = segments[..count].split_last() else {
                 return Ok(0);
             };
-            let position = stray.position_of(self.disk(), *last, offset);
+            let position = self.position_of(disk, *last, offset);
             position.map(|it| it + earlier.iter().map(|(_, size)| size).sum::<u64>())
         };
+        let mut previous_end = None;
         for (offsets, bytes) in sizes {
-            if bytes_before(offsets.end)?.saturating_sub(bytes_before(offsets.start)?) > bytes {
+            let start = match previous_end {
+                Some((offset, position)) if offset == offsets.start => position,
+                _ => bytes_before(offsets.start)?,
+            };
+            let end = bytes_before(offsets.end)?;
+            if end.saturating_sub(start) > *bytes {
                 return Ok(true);
             }
+            previous_end = Some((offsets.end, end));
         }
         Ok(false)
     }
-}
 
-impl Stray {
     /// Returns the position of a segment's first batch that ends after `offset`, or of the end of
     /// its readable batches.
     fn position_of(

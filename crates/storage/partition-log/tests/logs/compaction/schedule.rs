@@ -18,7 +18,7 @@ fn retention_waits_for_cleaning() {
         retention_bytes: Some(0),
         ..config()
     };
-    fixture.log().set_config(config.into());
+    fixture.log().set_config(config.into()).unwrap();
     let (now, end) = (fixture.now, fixture.log().log_end_offset());
     let cleaning = start_cleaning(&mut fixture);
     run_cleaning_step(&mut fixture, &cleaning);
