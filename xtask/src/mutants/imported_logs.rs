@@ -371,4 +371,15 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         }],
         test("clusters", "kept_log_is_not_released"),
     ),
+    (
+        &[Mutant {
+            name: "imported logs: a complete replica believes in former compaction",
+            edits: &[edit(
+                "storage/partition-log/src/compaction/former_policy.rs",
+                "|| is_new ||",
+                "|| is_new || MUTATED ||",
+            )],
+        }],
+        test("clusters", "complete_logs_outlive_one_broker"),
+    ),
 ];

@@ -21,11 +21,10 @@ pub struct RangeStats {
 }
 
 impl PartitionLog {
-    /// Returns the size of the local batches in `offsets`, which is the same for every complete
-    /// copy of them. Returns `None` if the log is corrupt, or its topic was ever compacted. Reads
-    /// only a few headers.
+    /// Returns the size of the local batches in `offsets`, or `None` if the log is corrupt. Unless
+    /// the topic was compacted, every complete copy has that size. Reads only a few headers.
     pub fn comparable_bytes(&mut self, offsets: Range<Offset>) -> Result<Option<u64>, LogError> {
-        if self.topic_was_compacted() || !self.corrupt_ranges.is_empty() {
+        if !self.corrupt_ranges.is_empty() {
             return Ok(None);
         }
         let [start, end] = [offsets.start, offsets.end].map(|it| it.max(self.log_start));

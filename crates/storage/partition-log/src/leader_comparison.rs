@@ -8,10 +8,10 @@ use crate::listing::DirectoryListing;
 use crate::log::PartitionLog;
 use crate::names::DIFFERENCE_MARKER;
 
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum LeaderComparison {
     Unneeded,
-    /// The log has records that this release has not replicated.
+    /// The log was imported, has got other files, or is no longer compacted.
     Due,
     /// The last comparison has found a difference.
     Differs,
@@ -20,7 +20,7 @@ pub enum LeaderComparison {
 impl PartitionLog {
     #[must_use]
     pub fn leader_comparison(&self) -> LeaderComparison {
-        match self.topic_was_compacted() {
+        match self.config.compacted {
             true => LeaderComparison::Unneeded,
             false => self.leader_comparison,
         }
@@ -49,7 +49,10 @@ impl PartitionLog {
         if listing.has(DIFFERENCE_MARKER) {
             self.leader_comparison = LeaderComparison::Differs;
         } else if self.size_bytes() > 0 && (has_new_files || self.may_have_imported_gaps(listing)) {
-            self.leader_comparison = LeaderComparison::Due;
+            self.leader_comparison = match self.topic_was_compacted() {
+                true => LeaderComparison::Unneeded,
+                false => LeaderComparison::Due,
+            };
         }
     }
 }

@@ -110,10 +110,10 @@ impl PartitionLog {
             log.copy_undeleted_records(former_start, percent_max, now)?;
         }
         log.trim_skipped_gaps()?;
-        log.plan_leader_comparison(&listing);
         if log.cleaned_end() > Offset::ZERO {
             log.record_compaction()?;
         }
+        log.plan_leader_comparison(&listing);
         recovery.deleted_offsets = log.restored_offsets_below_start(restart);
         log.check_for_older_segment(&listing.listed)?;
         log.finish_open(&listing, &orphans, has_lost_indexes, end, restart, now)?;

@@ -5,7 +5,7 @@ use std::path::Path;
 use environment::Disk;
 use environment_sim::Crash;
 use records::Batch;
-use scenarios::{Fixture, TOPIC_RESOURCE, seeds};
+use scenarios::{Fixture, TOPIC_RESOURCE, alter_configs_request, seeds};
 
 use crate::imported_gaps::{
     KEYS, WITHOUT_SECOND, assert_gap_is_closed, import_without_third, leave_to_kafka,
@@ -276,6 +276,28 @@ fn copies_of_formerly_compacted_log_are_not_compared() {
     fixture.reassign(TOPIC, &[3]);
     fixture.run_for_secs(120);
     assert!(!has_stray(fixture, 1));
+}
+
+#[test]
+fn complete_logs_outlive_one_broker_with_the_wrong_default_policy() {
+    let fixture = &mut start_partition(&[1, 3], &[("cleanup.policy", "delete")]);
+    let request = alter_configs_request((TOPIC_RESOURCE, TOPIC), &[("cleanup.policy", None)]);
+    assert_eq!(fixture.send(1, &request).responses[0].error_code, 0);
+    for key in ["a", "b", "b", "c", "d"] {
+        put(fixture, key, Some("value"));
+    }
+    restart_with(fixture, 2, "log.cleanup.policy=compact\n");
+    fixture.run_for_secs(10);
+    restart_with(fixture, 2, "log.cleanup.policy=delete\n");
+    fixture.run_for_secs(30);
+    assert!(!batch_offsets(fixture, 2).contains(&1));
+    assert!(reports_difference(fixture));
+    // The intact replica follows the compacted one before its removal.
+    restart_with(fixture, 0, "");
+    put(fixture, "e", Some("value"));
+    fixture.reassign(TOPIC, &[3]);
+    fixture.run_for_secs(120);
+    assert!(has_stray(fixture, 0));
 }
 
 fn batch_offsets(fixture: &Fixture, member: usize) -> Vec<i64> {

@@ -60,7 +60,9 @@ pub(crate) fn offset_for_leader_epoch(
         topics: topics.collect(),
         ..OffsetForLeaderEpochResponse::default()
     };
-    if !(is_broker && body.requires_intact_log) {
+    let mut partitions = body.topics.iter().flat_map(|it| &it.partitions);
+    let is_removal = body.requires_intact_log;
+    if !(is_broker && (is_removal || partitions.any(|it| it.end_offset >= 0))) {
         return request.reply(&response);
     }
     let (to, image) = (request.to, Arc::clone(&image));
@@ -70,8 +72,9 @@ pub(crate) fn offset_for_leader_epoch(
                 topic_without_acl_check(&image, &topic.topic).map_or(TopicId::ZERO, |it| it.id);
             for (result, requested) in topic.partitions.iter_mut().zip(&requested.partitions) {
                 if result.error_code == ErrorCode::None.code() {
-                    *result = check_for_removal(replicas, cx, id, requested, result.clone())
-                        .unwrap_or_else(|error| undefined_end_offset(requested, error));
+                    *result =
+                        compare_log(replicas, cx, (id, requested), is_removal, result.clone())
+                            .unwrap_or_else(|error| undefined_end_offset(requested, error));
                 }
             }
         }
@@ -88,13 +91,14 @@ pub(crate) fn offset_for_leader_epoch(
     }
 }
 
-/// Completes the `result` for a removed replica, which is undefined if that replica has other
-/// records in the requested epoch. Fails unless the leader's log is intact.
-fn check_for_removal(
+/// Adds this leader's sizes to the `result` for another replica. The result is undefined if that
+/// replica has other records in the requested epoch. Fails unless the leader's log is intact, which
+/// is verified only for a removal.
+fn compare_log(
     replicas: &Replicas,
     cx: &mut Context<'_>,
-    topic: TopicId,
-    requested: &OffsetForLeaderPartition,
+    (topic, requested): (TopicId, &OffsetForLeaderPartition),
+    is_removal: bool,
     mut result: EpochEndOffset,
 ) -> Result<EpochEndOffset, ErrorCode> {
     let index = PartitionIndex(requested.partition);
@@ -102,7 +106,9 @@ fn check_for_removal(
         .partitions
         .get(topic, index)
         .ok_or(ErrorCode::NotLeaderOrFollower)?;
-    replicas.check_log_intact(cx, &hosted)?;
+    if is_removal {
+        replicas.check_log_intact(cx, &hosted)?;
+    }
     let mut state = hosted
         .lock_unless_stalled()
         .ok_or(ErrorCode::OffsetNotAvailable)?;
@@ -114,12 +120,14 @@ fn check_for_removal(
     {
         return Ok(undefined_end_offset(requested, ErrorCode::None));
     }
-    // Only the size reveals a gap that Kafka has copied into a segment.
+    // A removed replica decides for itself whether compaction explains a difference.
+    if !is_removal && log.topic_was_compacted() {
+        return Ok(result);
+    }
     let end = end.min(Offset(result.end_offset));
     let local = log.local_start_offset()..end;
-    let Some(bytes) = log.comparable_bytes(local.clone()).map_err(to_code)? else {
-        return Ok(result);
-    };
+    let bytes = log.comparable_bytes(local.clone()).map_err(to_code)?;
+    let bytes = bytes.ok_or(ErrorCode::CorruptMessage)?;
     let lineage = state.lineage().map_err(to_code)?;
     drop(state);
     let remote = (replicas.remote_sizes(&hosted, &lineage)).ok_or(ErrorCode::OffsetNotAvailable)?;

@@ -87,7 +87,7 @@ impl Replicas {
         {
             return Err(ErrorCode::CorruptMessage);
         }
-        if has_remote_part && self.awaits_inventory(hosted) {
+        if has_remote_part && self.awaits_inventory(hosted, cx.now.instant) {
             return Err(ErrorCode::OffsetNotAvailable);
         }
         Ok(())

@@ -1,4 +1,4 @@
-//! Compares the size of an imported log with its leader's, and reports a difference.
+//! Compares the size of a log with its leader's if their gaps may differ, and reports that.
 //!
 //! The replicas are not repaired. If Kafka once compacted the topic, the larger log has superseded
 //! records, and only the operator can know that.
@@ -9,9 +9,7 @@ use std::time::Duration;
 
 use partition_log::{LeaderComparison, LogError, PartitionLog};
 use protocol::ErrorCode;
-use protocol::messages::offset_for_leader_epoch::{
-    EpochEndOffset, OffsetForLeaderEpochRequest, OffsetForLeaderPartition,
-};
+use protocol::messages::offset_for_leader_epoch::{EpochEndOffset, OffsetForLeaderPartition};
 use types::{LeaderEpoch, Offset};
 
 use super::HostedPartition;
@@ -63,10 +61,7 @@ impl Replicas {
             end_offset: comparison.end.0,
             ..OffsetForLeaderPartition::default()
         };
-        let request = OffsetForLeaderEpochRequest {
-            requires_intact_log: true,
-            ..epoch_request(&image, local, [(key.0, requested)].into_iter())
-        };
+        let request = epoch_request(&image, local, [(key.0, requested)].into_iter());
         self.calls
             .send(cx, to, request, move |replicas, cx, response| {
                 let topics = response.into_iter().flat_map(|it| it.topics);
@@ -126,7 +121,7 @@ impl Comparison {
             return Ok(true);
         };
         let log = &mut self.hosted.lock().log;
-        // Kafka and earlier releases return no sizes.
+        // Kafka and earlier releases return no sizes, and nor does a leader that was compacted.
         if leader.sizes.is_empty() || log.leader_comparison() == LeaderComparison::Unneeded {
             return Ok(false);
         }

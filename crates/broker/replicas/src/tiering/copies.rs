@@ -126,7 +126,10 @@ impl TieredReplica<'_> {
         lineage: &Lineage,
     ) -> Result<(), TierProblem> {
         let offsets = segment.start_offset..lineage.common_end(segment).unwrap_or_default();
-        let local = self.change(move |state, _| state.log.comparable_bytes(offsets));
+        let local = self.change(move |state, _| match state.log.topic_was_compacted() {
+            true => Ok(None),
+            false => state.log.comparable_bytes(offsets),
+        });
         let (local, remote) = (local.await?.unwrap_or(0), segment.size);
         if local <= remote {
             return Ok(());

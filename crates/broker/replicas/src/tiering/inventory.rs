@@ -4,21 +4,56 @@
 //! A missing or shortened object is reported. Missing entries are [added again](super::adoption).
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use remote_format::layout::{ObjectKind, object_key, partition_directory};
 use tier_core::{Lineage, Slice};
-use types::{LeaderEpoch, Offset, Uuid};
+use types::{Instant, LeaderEpoch, Offset, Uuid};
 
 use super::catalogue_writer::Term;
 use super::maintenance::TieredReplica;
 use super::status::{RemoteSummary, TierProblem};
+use crate::Replicas;
+use crate::partitions::HostedPartition;
 
 /// The number of task intervals between comparisons while one fails or finds a problem.
 const RETRY_INTERVALS: u32 = 10;
 
+/// How long an inventory confirms removals. A removed replica asks more often than this.
+const REMOVAL_VALIDITY: Duration = Duration::from_secs(30);
+
+/// The inventory that precedes the deletion of a removed replica's log. That log may have the only
+/// copy of records whose object has disappeared since the last inventory.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub(super) enum RemovalInventory {
+    #[default]
+    None,
+    Requested,
+    ValidUntil(Instant),
+}
+
+impl Replicas {
+    /// Returns whether a leader must compare the store with the catalogue before it confirms a
+    /// removal, and requests that.
+    pub(crate) fn awaits_inventory(&self, hosted: &HostedPartition, now: Instant) -> bool {
+        self.shared.config.tiering.enabled
+            && self
+                .tiering
+                .with_partition(hosted, |it| match it.removal_inventory {
+                    RemovalInventory::ValidUntil(end) if now < end => false,
+                    RemovalInventory::Requested => true,
+                    RemovalInventory::None | RemovalInventory::ValidUntil(_) => {
+                        (it.removal_inventory, it.next_inventory) =
+                            (RemovalInventory::Requested, now);
+                        true
+                    }
+                })
+    }
+}
+
 impl TieredReplica<'_> {
     /// Runs when this process first leads the partition, after the catalogue may have lost entries,
-    /// after a takeover, and as often as the orphan scan.
+    /// after a takeover, before a removal, and as often as the orphan scan.
     pub(super) async fn take_inventory_if_due(
         &self,
         term: Term,
@@ -28,9 +63,15 @@ impl TieredReplica<'_> {
         let loss = self.shard.last_loss(&task.shared.image.load());
         let is_complete = |id: &Uuid| task.claims(self.shard).is_ok_and(|it| it.contains(*id));
         let takeover = task.takeover().filter(is_complete);
-        let (due_at, known_loss, known_takeover) = tiering.with_partition(self.hosted, |it| {
-            (it.next_inventory, it.known_loss, it.known_takeover)
-        });
+        let (due_at, known_loss, known_takeover, request) =
+            tiering.with_partition(self.hosted, |it| {
+                (
+                    it.next_inventory,
+                    it.known_loss,
+                    it.known_takeover,
+                    it.removal_inventory,
+                )
+            });
         if loss > known_loss.max(Some(LeaderEpoch(0))) {
             task.refresh_catalogue(self.shard).await?;
         } else if task.now().instant < due_at && takeover <= known_takeover {
@@ -52,10 +93,16 @@ impl TieredReplica<'_> {
                 .task_interval
                 .saturating_mul(RETRY_INTERVALS),
         };
-        let next = task.now().instant + interval;
+        let now = task.now().instant;
         tiering.with_partition(self.hosted, |it| {
             (it.known_loss, it.known_takeover) = (loss.max(known_loss), takeover);
-            (it.next_inventory, it.has_inventory) = (next, result.is_ok())
+            // A request that has arrived meanwhile needs another inventory.
+            if it.removal_inventory == request {
+                it.next_inventory = now + interval;
+            }
+            if request == RemovalInventory::Requested && result.is_ok() {
+                it.removal_inventory = RemovalInventory::ValidUntil(now + REMOVAL_VALIDITY);
+            }
         });
         Ok(())
     }

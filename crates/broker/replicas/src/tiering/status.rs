@@ -10,6 +10,7 @@ use types::{Instant, LeaderEpoch, Now, Offset, PartitionIndex, Timestamp, TopicI
 
 use super::Tiering;
 use super::catalogue_writer::Term;
+use super::inventory::RemovalInventory;
 use super::local_retention::Unconfirmed;
 use super::maintenance::FAILURES_BEFORE_REPORT;
 use super::rebuild::RebuildFailures;
@@ -202,8 +203,7 @@ pub(super) struct PartitionTier {
     pub(super) known_loss: Option<LeaderEpoch>,
     /// The latest takeover of the store, as of the last comparison.
     pub(super) known_takeover: Option<Uuid>,
-    /// Whether the last comparison could read the store.
-    pub(super) has_inventory: bool,
+    pub(super) removal_inventory: RemovalInventory,
     /// The end offset of a segment that the last comparison found incomplete, and the reason.
     pub(super) missing_object: Option<(Offset, TierProblem)>,
     /// The start of the first gap in the catalogue, if no listed segment in the store can fill it.
@@ -328,12 +328,6 @@ impl Replicas {
     pub(crate) fn lacks_remote_records(&self, hosted: &HostedPartition) -> bool {
         let problem = self.tier_state(hosted).and_then(|it| it.problem);
         problem.is_some_and(|it| it.is_loss() || it.kind == TierProblemKind::LostEntry)
-    }
-
-    /// Returns whether a leader has yet to compare the store with the catalogue.
-    pub(crate) fn awaits_inventory(&self, hosted: &HostedPartition) -> bool {
-        self.shared.config.tiering.enabled
-            && !self.tiering.with_partition(hosted, |it| it.has_inventory)
     }
 
     /// Returns `None` if the partition is not tiered, or its disk is stalled. Does no I/O.

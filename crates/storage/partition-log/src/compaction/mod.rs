@@ -61,7 +61,7 @@ impl PartitionLog {
         if !self.config.compacted || self.segments.len() < 2 || self.move_slot.is_copying() {
             return Ok(None);
         }
-        if self.remote_start.is_some() {
+        if self.is_tiered() {
             // Removing a tombstone would bring back the remote value of its key.
             return Ok(None);
         }

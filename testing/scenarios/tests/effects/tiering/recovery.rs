@@ -101,6 +101,25 @@ fn follower_sets_aside_records_whose_object_is_missing() {
 }
 
 #[test]
+fn removed_replica_keeps_records_whose_object_is_missing() {
+    for is_missing in [false, true] {
+        let fixture = &mut start_with_replicas(Store::Kraft, 2, true);
+        fixture.stop_node(2);
+        write_segments(fixture, TOPIC, 4);
+        wait_for_uploads(fixture, 8, 9);
+        if is_missing {
+            let key = log_object(fixture, 5);
+            fixture.cluster.simulation.lose_object(&key);
+        }
+        fixture.reassign(TOPIC, &[2]);
+        fixture.start_nodes();
+        fixture.run_for_secs(60);
+        let report = fixture.strays_report(2, TOPIC);
+        assert_eq!(report.contains("its former log"), is_missing, "{report}");
+    }
+}
+
+#[test]
 fn uncommitted_tail_loses_against_uploaded_records_of_later_epoch() {
     let fixture = &mut start_with_replicas(Store::Kraft, 2, true);
     fixture.disconnect(1, 2);
