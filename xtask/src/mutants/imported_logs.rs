@@ -222,8 +222,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "imported logs: a removal ignores the leader's gaps",
             edits: &[edit(
                 "broker/replicas/src/partitions/removal.rs",
-                "if self.is_larger(&log, result)",
-                "if !MUTATED && self.is_larger(&log, result)",
+                "if self.is_larger(&log, leader, result)",
+                "if !MUTATED && self.is_larger(&log, leader, result)",
             )],
         }],
         test("clusters", "removed_log_is_kept_if_the_leader_skips"),
@@ -365,8 +365,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "imported logs: a response without sizes releases a kept log",
             edits: &[edit(
                 "storage/partition-log/src/directory/strays/sizes.rs",
-                "!is_complete &&",
-                "!is_complete && !MUTATED &&",
+                "&& !is_complete",
+                "&& !is_complete && !MUTATED",
             )],
         }],
         test("clusters", "kept_log_is_not_released"),
@@ -381,5 +381,27 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             )],
         }],
         test("clusters", "complete_logs_outlive_one_broker"),
+    ),
+    (
+        &[Mutant {
+            name: "imported logs: a removal compares only whole logs",
+            edits: &[edit(
+                "broker/broker/src/records/offset_for_leader_epoch.rs",
+                "if is_removal { LOCAL_SIZES_MAX }",
+                "if is_removal && !MUTATED { LOCAL_SIZES_MAX }",
+            )],
+        }],
+        test("clusters", "smaller_log_is_kept_if"),
+    ),
+    (
+        &[Mutant {
+            name: "imported logs: a restart cancels a comparison",
+            edits: &[edit(
+                "storage/partition-log/src/leader_comparison.rs",
+                "Some(replicas);",
+                "Some(replicas).filter(|it| !MUTATED || !it.is_empty());",
+            )],
+        }],
+        test("clusters", "comparison_survives_restarts"),
     ),
 ];

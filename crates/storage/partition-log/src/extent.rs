@@ -35,10 +35,31 @@ impl PartitionLog {
         }
     }
 
+    /// Divides `offsets` at segment boundaries into at most `count_max` ranges.
+    #[must_use]
+    pub fn split_at_segments(
+        &self,
+        offsets: Range<Offset>,
+        count_max: usize,
+    ) -> Vec<Range<Offset>> {
+        let step = self.segments.len().div_ceil(count_max).max(1);
+        let bases = self.segments.iter().step_by(step).skip(1).map(|it| it.base);
+        let inner = bases.filter(|it| offsets.start < *it && *it < offsets.end);
+        let bounds = Vec::from_iter(
+            [offsets.start]
+                .into_iter()
+                .chain(inner)
+                .chain([offsets.end]),
+        );
+        Vec::from_iter(bounds.array_windows().map(|&[start, end]| start..end))
+    }
+
     fn bytes_before(&mut self, offset: Offset) -> Result<u64, LogError> {
-        let location = self.locate(offset)?;
-        let (index, position) =
-            location.map_or((self.segments.len(), 0), |it| (it.segment, it.position));
+        let (index, position) = match self.segment_at(offset) {
+            Some((index, _)) => (index, 0),
+            None => (self.locate(offset)?)
+                .map_or((self.segments.len(), 0), |it| (it.segment, it.position)),
+        };
         Ok(position + self.segments[..index].iter().map(|it| it.size).sum::<u64>())
     }
 

@@ -79,8 +79,8 @@ pub(crate) const INCOMPLETE_MARKER: &str = "incomplete-copy";
 pub(crate) const START_ADVANCED_MARKER: &str = "log-start-advanced";
 /// Marks the log of a topic that is no longer compacted. Kafka ignores it.
 pub(crate) const FORMER_COMPACTION_MARKER: &str = "formerly-compacted";
-/// Marks a log whose size has differed from its leader's. Kafka ignores it.
-pub(crate) const DIFFERENCE_MARKER: &str = "differs-from-leader";
+/// Marks a log whose size must be compared with its leader's. Kafka ignores it.
+pub(crate) const COMPARISON_FILE: &str = "leader-comparison";
 /// Marks a log that has not been opened since an unclean shutdown.
 pub(crate) const NEEDS_RECOVERY_MARKER: &str = "needs-recovery";
 /// Marks a log whose files an operator has changed, until it is recovered. The records that

@@ -96,6 +96,7 @@ impl PartitionLog {
         recovery.foreign_segments = foreign_segments;
         let crash_gaps = std::mem::take(&mut recovery.crash_gaps);
         log.mark_gaps(&listing, &crash_gaps, expected.gap_sources)?;
+        log.plan_comparison(&listing, expected.has_other_replicas)?;
         // Without the marker, an interrupted import is repeated.
         log.ensure_owner_marker(&listing.entries)?;
         if listing.has(CORRUPT_RANGES_FILE) {
@@ -110,10 +111,6 @@ impl PartitionLog {
             log.copy_undeleted_records(former_start, percent_max, now)?;
         }
         log.trim_skipped_gaps()?;
-        if log.cleaned_end() > Offset::ZERO {
-            log.record_compaction()?;
-        }
-        log.plan_leader_comparison(&listing);
         recovery.deleted_offsets = log.restored_offsets_below_start(restart);
         log.check_for_older_segment(&listing.listed)?;
         log.finish_open(&listing, &orphans, has_lost_indexes, end, restart, now)?;
@@ -187,6 +184,7 @@ impl PartitionLog {
         if listing.has(CORRUPT_RANGES_FILE) {
             self.load_corrupt_ranges()?;
         }
+        self.load_comparison(listing)?;
         if listing.has(SKIPPED_GAPS_FILE) {
             self.load_skipped_gaps()?;
         }

@@ -165,6 +165,45 @@ fn difference_between_imported_replicas_is_reported_until_it_is_accepted() {
 }
 
 #[test]
+fn comparison_survives_restarts_and_elections() {
+    let fixture = &mut write_segments(&[1, 2, 3]);
+    leave_to_kafka(fixture, [&[]; 3]);
+    fixture.leave_gap_inside_segment(0, TOPIC, &[0, 2], 3);
+    for member in 0..3 {
+        fixture.start_node(member);
+        fixture.run_for_secs(2);
+        fixture.stop_node(member);
+    }
+    start_members(fixture, &[0, 1, 2]);
+    assert!(reports_difference(fixture));
+    // The complete replicas then lead each other.
+    fixture.first_broker = 1;
+    fixture.stop_node(0);
+    for member in [1, 2] {
+        fixture.stop_node(member);
+        fixture.run_for_secs(2);
+        start_members(fixture, &[member]);
+    }
+    start_members(fixture, &[0]);
+    assert!(reports_difference(fixture));
+}
+
+#[test]
+fn smaller_log_is_kept_if_it_has_the_records_of_another_gap() {
+    let fixture = &mut write_segments(&[1, 2]);
+    ["f", "g"]
+        .into_iter()
+        .for_each(|key| put(fixture, key, Some("value")));
+    leave_to_kafka(fixture, [&[]; 3]);
+    fixture.leave_gap_inside_segment(0, TOPIC, &[0, 2], 3);
+    fixture.leave_gap_inside_segment(1, TOPIC, &[0, 1, 2, 5], 6);
+    start_members(fixture, &[0, 1, 2]);
+    fixture.reassign(TOPIC, &[1]);
+    fixture.run_for_secs(120);
+    assert!(has_stray(fixture, 1));
+}
+
+#[test]
 fn kept_log_is_not_released_by_a_leader_that_returns_no_sizes() {
     let fixture = &mut import_with_gap_inside_segment(&[1, 2]);
     fixture.accept_logs(1);

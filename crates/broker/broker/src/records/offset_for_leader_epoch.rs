@@ -23,6 +23,8 @@ use crate::api::request::Request;
 
 /// The number of requests that may wait for a check of their logs.
 const QUEUED_CHECKS_MAX: usize = 4;
+/// The maximum number of local offset ranges whose sizes a removed replica gets.
+const LOCAL_SIZES_MAX: usize = 256;
 
 pub(crate) fn offset_for_leader_epoch(
     shared: &Shared,
@@ -125,13 +127,17 @@ fn compare_log(
         return Ok(result);
     }
     let end = end.min(Offset(result.end_offset));
-    let local = log.local_start_offset()..end;
-    let bytes = log.comparable_bytes(local.clone()).map_err(to_code)?;
-    let bytes = bytes.ok_or(ErrorCode::CorruptMessage)?;
+    // A removed log may be smaller as a whole, and still have the records of one gap.
+    let count_max = if is_removal { LOCAL_SIZES_MAX } else { 1 };
+    let mut local = Vec::new();
+    for offsets in log.split_at_segments(log.local_start_offset()..end, count_max) {
+        let bytes = log.comparable_bytes(offsets.clone()).map_err(to_code)?;
+        local.push((offsets, bytes.ok_or(ErrorCode::CorruptMessage)?));
+    }
     let lineage = state.lineage().map_err(to_code)?;
     drop(state);
     let remote = (replicas.remote_sizes(&hosted, &lineage)).ok_or(ErrorCode::OffsetNotAvailable)?;
-    let sizes = remote.into_iter().chain([(local, bytes)]);
+    let sizes = remote.into_iter().chain(local);
     result.sizes = Vec::from_iter(sizes.map(|(offsets, bytes)| RangeSize {
         start_offset: offsets.start.0,
         end_offset: offsets.end.min(end).0,

@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 
 use metadata::Topic;
-use partition_log::{LeaderComparison, Stray, TailCause};
+use partition_log::{Stray, TailCause};
 
 use crate::Replicas;
 use crate::partitions::substitutes::Cause;
@@ -28,13 +28,15 @@ impl Replicas {
     fn describe_size_differences(&self, topic: &Topic) -> impl Iterator<Item = String> {
         topic.partitions.iter().filter_map(|(&index, _)| {
             let hosted = self.partitions.get(topic.id, index)?;
-            let comparison = hosted.lock_unless_stalled()?.log.leader_comparison();
-            (comparison == LeaderComparison::Differs).then(|| {
-                format!(
-                    "{index} set_aside_difference its log and a leader's differ in size, so one of \
-                     them lacks records"
-                )
-            })
+            let other = hosted
+                .lock_unless_stalled()?
+                .log
+                .differing_replicas()
+                .next()?;
+            Some(format!(
+                "{index} set_aside_difference its log and that of broker {other} differ in size, \
+                 so one of them lacks records"
+            ))
         })
     }
 

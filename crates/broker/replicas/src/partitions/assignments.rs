@@ -7,7 +7,7 @@ use metadata::{
     ConfigResource, Delta, Image, PartitionChange, PartitionRegistration, TopicRemoval,
     UNACCEPTED_ROLLBACK,
 };
-use partition_log::{Disposal, LeaderComparison, LogDirectory};
+use partition_log::{Disposal, LogDirectory};
 use replica_core::{Assignment, Impairment, LeaderRecovery};
 use types::{LeaderEpoch, PartitionIndex, Timestamp, TopicId, TopicPartition};
 
@@ -224,8 +224,12 @@ impl Replicas {
         state.is_rewound &= state.replica.leader().is_none();
         state.is_rewound |= after.awaits_branch_of_rewind();
         let has_skipped_gaps = !state.log.skipped_gaps().is_empty();
-        let needs_comparison = state.log.leader_comparison() != LeaderComparison::Unneeded;
+        let needs_comparison = state.log.needs_comparison();
+        let forgotten = state.log.forget_removed_replicas(&after.replicas);
         drop(state);
+        if let Err(error) = forgotten {
+            cx.effects.note_disk_failure(&hosted, &error);
+        }
         if needs_comparison {
             self.schedule_size_comparison(cx, (topic_id, index));
         }

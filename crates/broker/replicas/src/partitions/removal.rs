@@ -214,12 +214,13 @@ impl Replicas {
                     let request = build_request(&image, self.shared.id, &logs);
                     self.calls
                         .send(cx, to, request, move |replicas, cx, result| {
-                            replicas.offload(cx, |replicas, cx| {
-                                replicas.on_removals_checked(cx, logs, &result.unwrap_or_default());
+                            let response = result.unwrap_or_default();
+                            replicas.offload(cx, move |replicas, cx| {
+                                replicas.on_removals_checked(cx, leader, logs, &response);
                             });
                         });
                 }
-                None => self.on_removals_checked(cx, logs, &Default::default()),
+                None => self.on_removals_checked(cx, leader, logs, &Default::default()),
             }
         }
         self.schedule_removal_checks(cx);
@@ -228,6 +229,7 @@ impl Replicas {
     fn on_removals_checked(
         &self,
         cx: &mut Context<'_>,
+        leader: BrokerId,
         logs: Vec<RemovedLog>,
         response: &OffsetForLeaderEpochResponse,
     ) {
@@ -240,7 +242,7 @@ impl Replicas {
                 .flat_map(|it| &it.partitions)
                 .find(|it| it.partition == log.key.1.0);
             if let Some(result) = result.filter(|it| it.error_code == ErrorCode::None.code()) {
-                if self.is_larger(&log, result) {
+                if self.is_larger(&log, leader, result) {
                     log.is_needed = true;
                 } else if self.dispose_of(&log, self.choose_disposal(&image, &log, result)) {
                     continue;
@@ -318,7 +320,7 @@ impl Replicas {
     }
 
     /// Returns whether `log` may have records in a gap of the leader's log (blocking).
-    fn is_larger(&self, log: &RemovedLog, leader: &EpochEndOffset) -> bool {
+    fn is_larger(&self, log: &RemovedLog, leader_id: BrokerId, leader: &EpochEndOffset) -> bool {
         let PendingRemoval {
             end, was_compacted, ..
         } = log.removal;
@@ -329,7 +331,7 @@ impl Replicas {
         let compared_start = sizes.first().map_or(end.end_offset, |it| it.0.start);
         let is_complete = compared_start <= Offset(leader.log_start_offset);
         (self.online_directory(log.directory)).is_some_and(|it| {
-            it.may_exceed_leader(&log.path, &sizes, is_complete)
+            it.may_exceed_leader(&log.path, leader_id, &sizes, is_complete)
                 .unwrap_or(true)
         })
     }

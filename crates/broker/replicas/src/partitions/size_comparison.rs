@@ -7,10 +7,10 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
-use partition_log::{LeaderComparison, LogError, PartitionLog};
+use partition_log::{LogError, PartitionLog};
 use protocol::ErrorCode;
 use protocol::messages::offset_for_leader_epoch::{EpochEndOffset, OffsetForLeaderPartition};
-use types::{LeaderEpoch, Offset};
+use types::{BrokerId, LeaderEpoch, Offset};
 
 use super::HostedPartition;
 use crate::runtime::calls::LANE_REPAIR;
@@ -26,6 +26,7 @@ const REQUEST_TIMEOUT: Duration = Duration::from_secs(30);
 /// A comparison whose request is in flight.
 struct Comparison {
     hosted: Arc<HostedPartition>,
+    leader: BrokerId,
     /// The high watermark, and the leader epoch of the record before it.
     end: Offset,
     epoch: LeaderEpoch,
@@ -53,7 +54,7 @@ impl Replicas {
             .filter(|it| it.has_other_leader(local) && it.in_sync.contains(&local))?;
         let to =
             (self.shared).broker_target(&image, partition.leader, LANE_REPAIR, REQUEST_TIMEOUT)?;
-        let comparison = Comparison::begin(self.partitions.get(key.0, key.1)?)?;
+        let comparison = Comparison::begin(self.partitions.get(key.0, key.1)?, partition.leader)?;
         let requested = OffsetForLeaderPartition {
             partition: key.1.0,
             current_leader_epoch: partition.leader_epoch.0,
@@ -87,10 +88,8 @@ impl Replicas {
     /// Ends the warnings about logs that differ from their leaders'.
     pub(super) fn accept_size_differences(&self, cx: &mut Context<'_>) {
         for hosted in self.partitions.all() {
-            let log = &mut hosted.lock().log;
-            if log.leader_comparison() == LeaderComparison::Differs
-                && let Err(error) = log.record_leader_comparison(false)
-            {
+            let accepted = hosted.lock().log.accept_differences();
+            if let Err(error) = accepted {
                 cx.effects.note_disk_failure(&hosted, &error);
             }
         }
@@ -98,9 +97,9 @@ impl Replicas {
 }
 
 impl Comparison {
-    fn begin(hosted: Arc<HostedPartition>) -> Option<Self> {
+    fn begin(hosted: Arc<HostedPartition>, leader: BrokerId) -> Option<Self> {
         let mut state = hosted.lock();
-        if state.log.leader_comparison() == LeaderComparison::Unneeded {
+        if !state.log.needs_comparison() {
             return None;
         }
         let end = state.replica.offsets().high_watermark;
@@ -110,7 +109,12 @@ impl Comparison {
             .ok()?
             .epoch_for_offset(Offset(end.0 - 1))?;
         drop(state);
-        Some(Self { hosted, end, epoch })
+        Some(Self {
+            hosted,
+            leader,
+            end,
+            epoch,
+        })
     }
 
     /// Records the result (blocking). Returns whether the comparison must be repeated.
@@ -122,7 +126,7 @@ impl Comparison {
         };
         let log = &mut self.hosted.lock().log;
         // Kafka and earlier releases return no sizes, and nor does a leader that was compacted.
-        if leader.sizes.is_empty() || log.leader_comparison() == LeaderComparison::Unneeded {
+        if leader.sizes.is_empty() || !log.needs_comparison() {
             return Ok(false);
         }
         let differs = match log.log_end_offset() >= self.end {
@@ -132,18 +136,18 @@ impl Comparison {
         let Some(differs) = differs else {
             return Ok(true);
         };
-        if differs && log.leader_comparison() == LeaderComparison::Due {
+        if differs && log.differing_replicas().all(|id| id != self.leader) {
             tracing::warn!(partition = %self.hosted.name,
                 "this replica and its leader differ in size, so one of them lacks records: run \
                  `highwater explain {}`", self.hosted.name);
         }
-        log.record_leader_comparison(differs)?;
+        log.record_comparison(self.leader, differs)?;
         Ok(differs)
     }
 }
 
 /// Returns the sizes in a leader's response: upper bounds for its remote segments, and then the
-/// exact size of its local log.
+/// exact sizes of its local log. A follower gets only one of the latter.
 pub(super) fn leader_sizes(leader: &EpochEndOffset) -> Vec<(Range<Offset>, u64)> {
     Vec::from_iter(leader.sizes.iter().map(|it| {
         let offsets = Offset(it.start_offset)..Offset(it.end_offset);

@@ -7,7 +7,6 @@
 use types::Offset;
 
 use crate::error::LogError;
-use crate::leader_comparison::LeaderComparison;
 use crate::log::PartitionLog;
 use crate::names::FORMER_COMPACTION_MARKER;
 
@@ -30,12 +29,10 @@ impl PartitionLog {
     /// Handles a leader's report that the topic was compacted. `is_new` means that all records of
     /// this log come from that leader.
     pub fn adopt_compaction(&mut self, is_new: bool) -> Result<(), LogError> {
-        let is_imported = self.leader_comparison != LeaderComparison::Unneeded;
+        let is_imported = self.differing_replicas.is_some();
         if self.topic_was_compacted() || is_new || is_imported || self.was_cleaned() {
             self.record_compaction()?;
-            if self.leader_comparison == LeaderComparison::Due {
-                self.leader_comparison = LeaderComparison::Unneeded;
-            }
+            self.cancel_comparison()?;
         }
         Ok(())
     }
@@ -52,7 +49,7 @@ impl PartitionLog {
                 self.compaction_history = CompactionHistory::Marked;
                 // The other replicas may never have had that policy.
                 if self.cleaned_end() > Offset::ZERO {
-                    self.leader_comparison = self.leader_comparison.max(LeaderComparison::Due);
+                    self.request_comparison()?;
                 }
             }
         }

@@ -6,7 +6,7 @@ use environment::Disk as _;
 use log_state::EpochEnd;
 use partition_log::PendingRemoval;
 use records::Batch;
-use types::{LeaderEpoch, Offset};
+use types::{BrokerId, LeaderEpoch, Offset};
 
 use crate::imported_logs::fill_gap;
 use crate::missing_files::remove_files;
@@ -128,14 +128,24 @@ fn removed_log_has_the_same_sizes_as_an_open_one() {
                 .comparable_bytes(offsets.clone())
                 .unwrap()
                 .unwrap();
-            let is_larger =
-                |bytes| handle.may_exceed_leader(&stray.path, &[(offsets.clone(), bytes)], true);
+            let is_larger = |bytes| {
+                handle.may_exceed_leader(
+                    &stray.path,
+                    BrokerId(2),
+                    &[(offsets.clone(), bytes)],
+                    true,
+                )
+            };
             assert!(!is_larger(bytes).unwrap());
             assert!(bytes == 0 || is_larger(bytes - 1).unwrap());
         }
     }
     let handle = removed.directory().handle();
-    let is_kept = [false, true].map(|it| handle.may_exceed_leader(&stray.path, &[], it).unwrap());
+    let is_kept = [false, true].map(|it| {
+        handle
+            .may_exceed_leader(&stray.path, BrokerId(2), &[], it)
+            .unwrap()
+    });
     assert_eq!(is_kept, [true, false]);
 }
 

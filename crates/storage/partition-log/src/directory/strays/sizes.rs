@@ -4,36 +4,38 @@ use std::ops::Range;
 use std::path::Path;
 
 use environment::{Disk, OpenMode};
-use types::Offset;
+use types::{BrokerId, Offset};
 
 use super::Stray;
-use crate::directory::{DirectoryHandle, read_if_present};
+use crate::directory::DirectoryHandle;
 use crate::error::{IoContext as _, LogError};
-use crate::index::{Entry as _, OffsetEntry};
-use crate::names::{DIFFERENCE_MARKER, FileKind, file_path};
+use crate::index::{Index, OffsetEntry};
+use crate::leader_comparison::{read_differing_replicas, write_differing_replicas};
+use crate::names::{FileKind, file_path};
 use crate::scan::HeaderScan;
 
 impl DirectoryHandle {
     /// Returns whether the removed log at `path` may have records that its leader lacks (blocking).
     ///
-    /// `sizes` are the leader's sizes of ascending offset ranges. A log that was once larger counts
+    /// `sizes` are those of ascending offset ranges on `leader`. A log that was once larger counts
     /// as such until a comparison `is_complete`, because a later leader may return no sizes.
     pub fn may_exceed_leader(
         &self,
         path: &Path,
+        leader: BrokerId,
         sizes: &[(Range<Offset>, u64)],
         is_complete: bool,
     ) -> Result<bool, LogError> {
         let Some(stray) = self.strays(|it| it.path == path).pop() else {
             return Ok(false);
         };
-        let (disk, marker) = (self.disk(), path.join(DIFFERENCE_MARKER));
-        if !sizes.is_empty() && stray.is_larger(disk, sizes)? {
-            let created = disk.open(&marker, OpenMode::Create);
-            created.context(|| format!("creating {}", marker.display()))?;
-            return Ok(true);
+        let disk = self.disk();
+        let has_differed = !read_differing_replicas(disk, path)?.is_empty();
+        let is_larger = !sizes.is_empty() && stray.is_larger(disk, sizes)?;
+        if is_larger && !has_differed {
+            write_differing_replicas(disk, path, &[leader].into())?;
         }
-        Ok(!is_complete && disk.exists(&marker))
+        Ok(is_larger || has_differed && !is_complete)
     }
 }
 
@@ -71,12 +73,10 @@ impl Stray {
         (base, size): (Offset, u64),
         offset: Offset,
     ) -> Result<u64, LogError> {
-        let index = read_if_present(disk, &file_path(&self.path, base, FileKind::OffsetIndex))?;
-        let index = index.unwrap_or_default();
-        let (entries, _) = index.as_chunks::<{ OffsetEntry::SIZE as usize }>();
-        let indexed = (entries.iter().map(|it| OffsetEntry::decode(it)))
-            .filter(|it| base + i64::from(it.relative_offset) < offset)
-            .max_by_key(|it| it.relative_offset);
+        if offset == base {
+            return Ok(0);
+        }
+        let indexed = self.find_index_entry(disk, base, offset);
         let path = file_path(&self.path, base, FileKind::Log);
         let file = disk.open(&path, OpenMode::Read);
         let mut scan = HeaderScan::new(
@@ -98,5 +98,19 @@ impl Stray {
             position += header.size_in_bytes() as u64;
         }
         Ok(position)
+    }
+
+    /// Returns the last entry below `offset` in a segment's offset index, if that is readable.
+    fn find_index_entry(
+        &self,
+        disk: &dyn Disk,
+        base: Offset,
+        offset: Offset,
+    ) -> Option<OffsetEntry> {
+        let path = file_path(&self.path, base, FileKind::OffsetIndex);
+        let file = disk.open(&path, OpenMode::Read).ok()?;
+        let index = Index::<OffsetEntry>::from_file_size(file.len().ok()?);
+        let is_below = |it: &OffsetEntry| base + i64::from(it.relative_offset) < offset;
+        index.partition_point(is_below, || Ok(file)).ok()?.1
     }
 }
