@@ -398,10 +398,21 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "imported logs: a restart cancels a comparison",
             edits: &[edit(
                 "storage/partition-log/src/leader_comparison.rs",
-                "Some(replicas);",
-                "Some(replicas).filter(|it| !MUTATED || !it.is_empty());",
+                "Some(differences);",
+                "Some(differences).filter(|it| !MUTATED || !it.is_empty());",
             )],
         }],
         test("clusters", "comparison_survives_restarts"),
+    ),
+    (
+        &[Mutant {
+            name: "imported logs: a removal ignores a later start of the leader",
+            edits: &[edit(
+                "broker/replicas/src/partitions/removal.rs",
+                "|it| it.0 < leader.log_start_offset",
+                "|it| it.0 < leader.log_start_offset && !MUTATED",
+            )],
+        }],
+        test("clusters", "compacted_follower_reports_and_keeps"),
     ),
 ];

@@ -18,6 +18,8 @@ pub struct LogConfig {
     pub index_interval_bytes: u64,
     /// Whether `cleanup.policy` includes `compact`.
     pub compacted: bool,
+    /// Whether `cleanup.policy` is exactly `compact`.
+    pub only_compacted: bool,
     /// `min.compaction.lag.ms`: minimum age of a record before it is compacted.
     pub min_compaction_lag_ms: Duration,
     /// `max.compaction.lag.ms`: record age that forces compaction. `None` for no limit.
@@ -57,6 +59,7 @@ impl Default for LogConfig {
             segment_index_bytes: 10 << 20,
             index_interval_bytes: 4096,
             compacted: false,
+            only_compacted: false,
             min_compaction_lag_ms: Duration::ZERO,
             max_compaction_lag_ms: None,
             delete_retention_ms: Duration::from_secs(24 * 3600),

@@ -21,18 +21,16 @@ pub struct RangeStats {
 }
 
 impl PartitionLog {
-    /// Returns the size of the local batches in `offsets`, or `None` if the log is corrupt. Unless
-    /// the topic was compacted, every complete copy has that size. Reads only a few headers.
-    pub fn comparable_bytes(&mut self, offsets: Range<Offset>) -> Result<Option<u64>, LogError> {
-        if !self.corrupt_ranges.is_empty() {
-            return Ok(None);
+    /// Returns the size of the local batches in `offsets`. Unless the topic was compacted, every
+    /// complete copy has that size. Reads only a few headers.
+    ///
+    /// Fails with [`LogError::Corrupt`] if any part of the log is corrupt.
+    pub fn bytes_in(&mut self, offsets: Range<Offset>) -> Result<u64, LogError> {
+        if let Some(corrupt) = self.corrupt_ranges.first() {
+            return Err(corrupt.error());
         }
         let [start, end] = [offsets.start, offsets.end].map(|it| it.max(self.log_start));
-        match (self.bytes_before(start), self.bytes_before(end)) {
-            (Ok(start), Ok(end)) => Ok(Some(end.saturating_sub(start))),
-            (Err(LogError::Corrupt { .. }), _) | (_, Err(LogError::Corrupt { .. })) => Ok(None),
-            (Err(error), _) | (_, Err(error)) => Err(error),
-        }
+        Ok((self.bytes_before(end)?).saturating_sub(self.bytes_before(start)?))
     }
 
     /// Divides `offsets` at segment boundaries into at most `count_max` ranges.

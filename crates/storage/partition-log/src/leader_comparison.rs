@@ -6,7 +6,7 @@
 //! A file exists while the log must be compared, and lists the leaders whose logs have differed. It
 //! is not flushed.
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 use std::path::Path;
 
 use environment::{Disk, OpenMode};
@@ -18,26 +18,51 @@ use crate::listing::DirectoryListing;
 use crate::log::PartitionLog;
 use crate::names::COMPARISON_FILE;
 
-/// Reads the differing replicas from the file in `directory` (blocking).
-pub(crate) fn read_differing_replicas(
-    disk: &dyn Disk,
-    directory: &Path,
-) -> Result<BTreeSet<BrokerId>, LogError> {
-    let content = read_if_present(disk, &directory.join(COMPARISON_FILE))?.unwrap_or_default();
-    let content = String::from_utf8_lossy(&content);
-    Ok(BTreeSet::from_iter(
-        content
-            .lines()
-            .filter_map(|it| it.parse().ok().map(BrokerId)),
-    ))
+/// How a log differs from another replica's.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum SizeDifference {
+    Larger,
+    Smaller,
 }
 
-pub(crate) fn write_differing_replicas(
+pub(crate) type Differences = BTreeMap<BrokerId, SizeDifference>;
+
+impl SizeDifference {
+    fn name(self) -> &'static str {
+        match self {
+            Self::Larger => "larger",
+            Self::Smaller => "smaller",
+        }
+    }
+}
+
+/// Reads the file in `directory` (blocking).
+pub(crate) fn read_differences(disk: &dyn Disk, directory: &Path) -> Result<Differences, LogError> {
+    let parse = |line: &str| {
+        let (id, name) = line.split_once(' ')?;
+        let mut all = [SizeDifference::Larger, SizeDifference::Smaller].into_iter();
+        Some((
+            BrokerId(id.parse().ok()?),
+            all.find(|it| it.name() == name)?,
+        ))
+    };
+    let content = read_if_present(disk, &directory.join(COMPARISON_FILE))?.unwrap_or_default();
+    Ok(String::from_utf8_lossy(&content)
+        .lines()
+        .filter_map(parse)
+        .collect())
+}
+
+pub(crate) fn write_differences(
     disk: &dyn Disk,
     directory: &Path,
-    replicas: &BTreeSet<BrokerId>,
+    differences: &Differences,
 ) -> Result<(), LogError> {
-    let text = String::from_iter(replicas.iter().map(|id| format!("{id}\n")));
+    let text = String::from_iter(
+        differences
+            .iter()
+            .map(|(id, it)| format!("{id} {}\n", it.name())),
+    );
     let path = directory.join(COMPARISON_FILE);
     let file = disk.open(&path, OpenMode::Truncate);
     let written = file.and_then(|it| it.write_all_at(&[text.as_bytes()], 0));
@@ -48,54 +73,58 @@ impl PartitionLog {
     /// Returns whether the size of this log must be compared with its leader's.
     #[must_use]
     pub fn needs_comparison(&self) -> bool {
-        self.differing_replicas.is_some() && !self.config.compacted
+        self.differences.is_some() && !self.config.compacted
     }
 
-    /// Returns the replicas whose size differed when they last led this one.
-    pub fn differing_replicas(&self) -> impl Iterator<Item = BrokerId> {
-        let replicas = self.differing_replicas.iter().flatten().copied();
-        replicas.filter(|_| !self.config.compacted)
+    /// Returns how this log differed from the replicas that have led it.
+    pub fn differences(&self) -> impl Iterator<Item = (BrokerId, SizeDifference)> {
+        let differences = self.differences.iter().flatten().map(|(id, it)| (*id, *it));
+        differences.filter(|_| !self.config.compacted)
     }
 
     /// Records the result of a comparison with `leader`.
-    pub fn record_comparison(&mut self, leader: BrokerId, differs: bool) -> Result<(), LogError> {
-        let mut replicas = self.differing_replicas.clone().unwrap_or_default();
-        replicas.retain(|id| *id != leader);
-        replicas.extend(differs.then_some(leader));
-        self.set_differing_replicas((!replicas.is_empty()).then_some(replicas))
+    pub fn record_comparison(
+        &mut self,
+        leader: BrokerId,
+        difference: Option<SizeDifference>,
+    ) -> Result<(), LogError> {
+        let mut differences = self.differences.clone().unwrap_or_default();
+        differences.remove(&leader);
+        differences.extend(difference.map(|it| (leader, it)));
+        self.set_differences((!differences.is_empty()).then_some(differences))
     }
 
     /// Forgets the differences from the brokers that are not among `assigned`. Their successors may
     /// have copied them, so the log must still be compared.
     pub fn forget_removed_replicas(&mut self, assigned: &[BrokerId]) -> Result<(), LogError> {
-        let mut replicas = self.differing_replicas.clone();
-        replicas
-            .iter_mut()
-            .for_each(|it| it.retain(|id| assigned.contains(id)));
-        self.set_differing_replicas(replicas)
+        let mut differences = self.differences.clone();
+        if let Some(differences) = &mut differences {
+            differences.retain(|id, _| assigned.contains(id));
+        }
+        self.set_differences(differences)
     }
 
     /// Ends the comparisons if one has found a difference.
     pub fn accept_differences(&mut self) -> Result<(), LogError> {
-        let pending = self.differing_replicas.clone().filter(BTreeSet::is_empty);
-        self.set_differing_replicas(pending)
+        let pending = self.differences.clone().filter(BTreeMap::is_empty);
+        self.set_differences(pending)
     }
 
     pub(crate) fn request_comparison(&mut self) -> Result<(), LogError> {
-        self.set_differing_replicas(Some(self.differing_replicas.clone().unwrap_or_default()))
+        self.set_differences(Some(self.differences.clone().unwrap_or_default()))
     }
 
     /// Ends the comparisons unless one has found a difference.
     pub(crate) fn cancel_comparison(&mut self) -> Result<(), LogError> {
-        let differing = self.differing_replicas.clone().filter(|it| !it.is_empty());
-        self.set_differing_replicas(differing)
+        let differing = self.differences.clone().filter(|it| !it.is_empty());
+        self.set_differences(differing)
     }
 
     /// Reads the file of a log that is being opened.
     pub(crate) fn load_comparison(&mut self, listing: &DirectoryListing) -> Result<(), LogError> {
         if listing.has(COMPARISON_FILE) {
-            let replicas = read_differing_replicas(self.files.disk(), &self.files.directory())?;
-            self.differing_replicas = Some(replicas);
+            let differences = read_differences(self.files.disk(), &self.files.directory())?;
+            self.differences = Some(differences);
         }
         Ok(())
     }
@@ -120,15 +149,15 @@ impl PartitionLog {
         }
     }
 
-    fn set_differing_replicas(&mut self, new: Option<BTreeSet<BrokerId>>) -> Result<(), LogError> {
-        if new == self.differing_replicas || !self.exists || self.files.is_closed() {
+    fn set_differences(&mut self, new: Option<Differences>) -> Result<(), LogError> {
+        if new == self.differences || !self.exists || self.files.is_closed() {
             return Ok(());
         }
         match &new {
-            Some(it) => write_differing_replicas(self.files.disk(), &self.files.directory(), it)?,
+            Some(it) => write_differences(self.files.disk(), &self.files.directory(), it)?,
             None => self.files.remove(COMPARISON_FILE)?,
         }
-        self.differing_replicas = new;
+        self.differences = new;
         Ok(())
     }
 }

@@ -106,6 +106,7 @@ pub use extent::RangeStats;
 pub use file_cache::FileCache;
 pub use file_checks::SegmentCheck;
 pub use imported_gaps::ImportedGap;
+pub use leader_comparison::SizeDifference;
 pub use log::{
     Flush, FlushScope, PartitionLog, ReadOutcome, ReadRequest, RetentionOutcome, TimestampAndOffset,
 };

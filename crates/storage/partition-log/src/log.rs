@@ -1,7 +1,7 @@
 //! [`PartitionLog`] and the types of its API. Most of its methods are in the other modules, grouped
 //! by subject.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeMap, VecDeque};
 use std::ops::Range;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -9,7 +9,7 @@ use std::sync::Arc;
 use codec::Records;
 use environment::File;
 use log_state::{LeaderEpochs, Producers};
-use types::{BrokerId, Instant, LeaderEpoch, Now, Offset, Timestamp, TopicId, TopicPartition};
+use types::{Instant, LeaderEpoch, Now, Offset, Timestamp, TopicId, TopicPartition};
 
 use crate::active_marker::ActiveMarker;
 use crate::compaction::ClaimSlot;
@@ -26,6 +26,7 @@ use crate::files::{LogFiles, truncate_file};
 use crate::fingerprint::Fingerprint;
 use crate::imported_gaps::ImportedGap;
 use crate::incomplete::LostFiles;
+use crate::leader_comparison::Differences;
 use crate::moving::MoveSlot;
 use crate::names::{FileKind, file_name};
 use crate::read::PositionCache;
@@ -183,7 +184,7 @@ pub struct PartitionLog {
     /// Whether the topic has had the `compact` policy.
     pub(crate) compaction_history: CompactionHistory,
     /// The content of the `leader-comparison` file, if it exists.
-    pub(crate) differing_replicas: Option<BTreeSet<BrokerId>>,
+    pub(crate) differences: Option<Differences>,
     /// The content of the `remote-segments` file, once it has been read.
     pub(crate) remote_segment_list: Option<Box<RemoteSegmentList>>,
     /// The offset in the name of the `.start` marker file, or zero if there is none.
@@ -483,7 +484,7 @@ impl PartitionLog {
             marked_cleaned_end: None,
             has_remote_marker: false,
             compaction_history: CompactionHistory::Unknown,
-            differing_replicas: None,
+            differences: None,
             remote_segment_list: None,
             marked_start: Offset::ZERO,
             missing_fingerprints: BTreeMap::new(),

@@ -95,9 +95,10 @@ fn remedy(broker: i32, kind: &str) -> String {
             "If the partition's files still exist elsewhere, stop broker {broker} and restore \
              them. Once it has a leader, end this warning with `highwater cluster accept-logs`."
         ),
-        "set_aside_difference" => "Unless the topic was once compacted, make the largest replica \
-            the leader, and then remove and add each smaller one with `highwater topic reassign`. \
-            End this warning with `highwater cluster accept-logs`."
+        "set_aside_difference" => "Make the replica that has the records the leader, and then \
+            remove and add each one that lacks them with `highwater topic reassign`. If the \
+            records were meant to be compacted or deleted, see \"Replicas differ\" in \
+            docs/troubleshoot.md instead."
             .to_owned(),
         "set_aside_objects" => format!(
             "The log of broker {broker} lists the segment IDs. Download the objects that you \

@@ -5,7 +5,7 @@ use std::path::Path;
 use environment::Disk;
 use environment_sim::Crash;
 use records::Batch;
-use scenarios::{Fixture, TOPIC_RESOURCE, alter_configs_request, seeds};
+use scenarios::{Fixture, TOPIC_RESOURCE, alter_configs_request, member_index, seeds};
 
 use crate::imported_gaps::{
     KEYS, WITHOUT_SECOND, assert_gap_is_closed, import_without_third, leave_to_kafka,
@@ -139,7 +139,7 @@ fn reports_difference(fixture: &mut Fixture) -> bool {
     (0..3).any(|member| {
         fixture
             .strays_report(member, TOPIC)
-            .contains("differ in size")
+            .contains("set_aside_difference")
     })
 }
 
@@ -161,6 +161,26 @@ fn difference_between_imported_replicas_is_reported_until_it_is_accepted() {
         (0..3).for_each(|member| restart_with(fixture, member, ""));
         fixture.run_for_secs(80);
         assert!(!reports_difference(fixture), "{incomplete:?}");
+    }
+}
+
+#[test]
+fn report_names_the_replica_that_lacks_records() {
+    for incomplete in 0..3 {
+        let fixture = &mut import_with_gap_inside_segment(&[incomplete]);
+        let leader = fixture.partition(TOPIC, 0).leader;
+        let (member, expected) = match member_index(leader) == incomplete {
+            true => (
+                (incomplete + 1) % 3,
+                format!("it has records that broker {leader} lacks"),
+            ),
+            false => (
+                incomplete,
+                format!("it lacks records that broker {leader} has"),
+            ),
+        };
+        let report = fixture.strays_report(member, TOPIC);
+        assert!(report.contains(&expected), "{incomplete}: {report}");
     }
 }
 
@@ -337,6 +357,27 @@ fn complete_logs_outlive_one_broker_with_the_wrong_default_policy() {
     fixture.reassign(TOPIC, &[3]);
     fixture.run_for_secs(120);
     assert!(has_stray(fixture, 0));
+}
+
+#[test]
+fn compacted_follower_reports_and_keeps_records_that_its_leader_has_deleted() {
+    let fixture = &mut start_partition(&[1, 3], &[("retention.ms", "20000")]);
+    restart_with(fixture, 2, "log.cleanup.policy=compact\n");
+    let request = alter_configs_request((TOPIC_RESOURCE, TOPIC), &[("cleanup.policy", None)]);
+    assert_eq!(fixture.send(1, &request).responses[0].error_code, 0);
+    for key in ["a", "b", "b", "c", "d"] {
+        put(fixture, key, Some("value"));
+    }
+    fixture.run_for_secs(400);
+    assert!(
+        fixture
+            .strays_report(2, TOPIC)
+            .contains("below offset 5 that the leader lacks")
+    );
+    fixture.stop_node(2);
+    fixture.reassign(TOPIC, &[1]);
+    start_members(fixture, &[2]);
+    assert!(fixture.strays_report(2, TOPIC).contains("its former log"));
 }
 
 fn batch_offsets(fixture: &Fixture, member: usize) -> Vec<i64> {

@@ -131,8 +131,7 @@ fn compare_log(
     let count_max = if is_removal { LOCAL_SIZES_MAX } else { 1 };
     let mut local = Vec::new();
     for offsets in log.split_at_segments(log.local_start_offset()..end, count_max) {
-        let bytes = log.comparable_bytes(offsets.clone()).map_err(to_code)?;
-        local.push((offsets, bytes.ok_or(ErrorCode::CorruptMessage)?));
+        local.push((offsets.clone(), log.bytes_in(offsets).map_err(to_code)?));
     }
     let lineage = state.lineage().map_err(to_code)?;
     drop(state);

@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 
 use metadata::Topic;
-use partition_log::{Stray, TailCause};
+use partition_log::{SizeDifference, Stray, TailCause};
 
 use crate::Replicas;
 use crate::partitions::substitutes::Cause;
@@ -21,22 +21,28 @@ impl Replicas {
         strays
             .filter_map(|it| self.describe_stray(topic, &it))
             .chain(self.describe_missing_logs(topic))
-            .chain(self.describe_size_differences(topic))
+            .chain(self.describe_differences(topic))
             .collect()
     }
 
-    fn describe_size_differences(&self, topic: &Topic) -> impl Iterator<Item = String> {
+    /// Describes the replicas that have other records than a leader.
+    fn describe_differences(&self, topic: &Topic) -> impl Iterator<Item = String> {
         topic.partitions.iter().filter_map(|(&index, _)| {
             let hosted = self.partitions.get(topic.id, index)?;
-            let other = hosted
-                .lock_unless_stalled()?
-                .log
-                .differing_replicas()
-                .next()?;
-            Some(format!(
-                "{index} set_aside_difference its log and that of broker {other} differ in size, \
-                 so one of them lacks records"
-            ))
+            let state = hosted.lock_unless_stalled()?;
+            let description = match (state.ignored_log_start, state.log.differences().next()) {
+                (Some(start), _) => {
+                    format!("it has records below offset {start} that the leader lacks")
+                }
+                (None, Some((id, SizeDifference::Larger))) => {
+                    format!("it has records that broker {id} lacks")
+                }
+                (None, Some((id, SizeDifference::Smaller))) => {
+                    format!("it lacks records that broker {id} has")
+                }
+                (None, None) => return None,
+            };
+            Some(format!("{index} set_aside_difference {description}"))
         })
     }
 

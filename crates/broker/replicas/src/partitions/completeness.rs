@@ -115,18 +115,10 @@ impl PartitionState {
             }
         }
         let ignored = self.ignored_log_start.take();
-        let policy = &self.settings.topic.cleanup_policy;
-        if policy.delete || !policy.compact || self.log.was_start_advanced() {
-            return Ok(fetched.log_start);
-        }
-        // The log start offset of a compact-only topic moves only through data loss, or if the
-        // topic had the `delete` policy earlier.
-        if starts_later {
+        if starts_later && self.log.must_start_with_first_record() {
             self.completeness = Completeness::Differs(CopyReason::MissingRecords);
         }
-        // If this log was never compacted, the topic probably had the `delete` policy until
-        // recently, so trust the leader's log start offset.
-        if !self.log.was_cleaned() {
+        if !self.log.keeps_start_offset() {
             return Ok(fetched.log_start);
         }
         if fetched.log_start > local_start {

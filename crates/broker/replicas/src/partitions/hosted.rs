@@ -84,7 +84,7 @@ pub struct PartitionState {
     /// have raised that first, so the epoch is corrupt or from another partition.
     pub(crate) unissued_epoch: Option<LeaderEpoch>,
     /// The leader's log start offset, if this replica has kept its records below that offset.
-    pub(super) ignored_log_start: Option<Offset>,
+    pub(crate) ignored_log_start: Option<Offset>,
     /// The leader epoch in which this replica last completed the restore of a deleted topic.
     pub(crate) restored_epoch: LeaderEpoch,
     /// Whether this leader must compare its log with the uploaded records before it serves.

@@ -168,6 +168,7 @@ impl Replicas {
         let mut removal =
             plan_removal(log.epochs()?, offsets, high_watermark, elections, is_pinned);
         removal.was_compacted = log.topic_was_compacted();
+        removal.required_start = log.keeps_start_offset().then(|| log.log_start_offset());
         if removal.end.epoch < self.shared.image.load().last_rollback() {
             removal.last_batch_crc = log.batch_crc_before(removal.end.end_offset)?;
         }
@@ -319,11 +320,17 @@ impl Replicas {
         }
     }
 
-    /// Returns whether `log` may have records in a gap of the leader's log (blocking).
+    /// Returns whether `log` may have records before the leader's, or in their gaps (blocking).
     fn is_larger(&self, log: &RemovedLog, leader_id: BrokerId, leader: &EpochEndOffset) -> bool {
         let PendingRemoval {
-            end, was_compacted, ..
+            end,
+            was_compacted,
+            required_start,
+            ..
         } = log.removal;
+        if required_start.is_some_and(|it| it.0 < leader.log_start_offset) {
+            return true;
+        }
         let sizes = match !was_compacted && leader.leader_epoch == end.epoch.0 {
             true => leader_sizes(leader),
             false => Vec::new(),
@@ -389,6 +396,7 @@ fn plan_removal(
         last_batch_crc: None,
         is_pinned,
         was_compacted: false,
+        required_start: None,
     }
 }
 

@@ -7,7 +7,7 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
-use partition_log::{LogError, PartitionLog};
+use partition_log::{LogError, PartitionLog, SizeDifference};
 use protocol::ErrorCode;
 use protocol::messages::offset_for_leader_epoch::{EpochEndOffset, OffsetForLeaderPartition};
 use types::{BrokerId, LeaderEpoch, Offset};
@@ -129,20 +129,17 @@ impl Comparison {
         if leader.sizes.is_empty() || !log.needs_comparison() {
             return Ok(false);
         }
-        let differs = match log.log_end_offset() >= self.end {
-            true => find_difference(log, &leader_sizes(&leader))?,
-            false => None,
-        };
-        let Some(differs) = differs else {
+        if log.log_end_offset() < self.end {
             return Ok(true);
-        };
-        if differs && log.differing_replicas().all(|id| id != self.leader) {
+        }
+        let difference = find_difference(log, &leader_sizes(&leader))?;
+        if difference.is_some() && log.differences().all(|(id, _)| id != self.leader) {
             tracing::warn!(partition = %self.hosted.name,
                 "this replica and its leader differ in size, so one of them lacks records: run \
                  `highwater explain {}`", self.hosted.name);
         }
-        log.record_comparison(self.leader, differs)?;
-        Ok(differs)
+        log.record_comparison(self.leader, difference)?;
+        Ok(difference.is_some())
     }
 }
 
@@ -155,19 +152,18 @@ pub(super) fn leader_sizes(leader: &EpochEndOffset) -> Vec<(Range<Offset>, u64)>
     }))
 }
 
-/// Returns whether `log` differs from the leader's `sizes`, or `None` if it is corrupt.
 fn find_difference(
     log: &mut PartitionLog,
     sizes: &[(Range<Offset>, u64)],
-) -> Result<Option<bool>, LogError> {
+) -> Result<Option<SizeDifference>, LogError> {
     for (index, (offsets, bytes)) in sizes.iter().enumerate() {
-        let Some(own) = log.comparable_bytes(offsets.clone())? else {
-            return Ok(None);
-        };
+        let own = log.bytes_in(offsets.clone())?;
         let is_exact = index + 1 == sizes.len() && log.local_start_offset() <= offsets.start;
-        if own > *bytes || is_exact && own < *bytes {
-            return Ok(Some(true));
+        if own > *bytes {
+            return Ok(Some(SizeDifference::Larger));
+        } else if is_exact && own < *bytes {
+            return Ok(Some(SizeDifference::Smaller));
         }
     }
-    Ok(Some(false))
+    Ok(None)
 }

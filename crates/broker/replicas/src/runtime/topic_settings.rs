@@ -121,6 +121,7 @@ impl Shared {
             segment_index_bytes: topic.segment_index_bytes.into(),
             index_interval_bytes: topic.index_interval_bytes.into(),
             compacted: policy.compact,
+            only_compacted: policy.compact && !policy.delete,
             min_compaction_lag_ms: milliseconds(topic.min_compaction_lag_ms),
             max_compaction_lag_ms: (topic.max_compaction_lag_ms != i64::MAX)
                 .then(|| milliseconds(topic.max_compaction_lag_ms)),

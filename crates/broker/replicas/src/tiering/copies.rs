@@ -127,10 +127,14 @@ impl TieredReplica<'_> {
     ) -> Result<(), TierProblem> {
         let offsets = segment.start_offset..lineage.common_end(segment).unwrap_or_default();
         let local = self.change(move |state, _| match state.log.topic_was_compacted() {
-            true => Ok(None),
-            false => state.log.comparable_bytes(offsets),
+            true => Ok(0),
+            // The copy is what replaces corrupt records.
+            false => match state.log.bytes_in(offsets) {
+                Err(LogError::Corrupt { .. }) => Ok(0),
+                bytes => bytes,
+            },
         });
-        let (local, remote) = (local.await?.unwrap_or(0), segment.size);
+        let (local, remote) = (local.await?, segment.size);
         if local <= remote {
             return Ok(());
         }

@@ -29,7 +29,7 @@ impl PartitionLog {
     /// Handles a leader's report that the topic was compacted. `is_new` means that all records of
     /// this log come from that leader.
     pub fn adopt_compaction(&mut self, is_new: bool) -> Result<(), LogError> {
-        let is_imported = self.differing_replicas.is_some();
+        let is_imported = self.differences.is_some();
         if self.topic_was_compacted() || is_new || is_imported || self.was_cleaned() {
             self.record_compaction()?;
             self.cancel_comparison()?;

@@ -248,6 +248,7 @@ fn reinstated_log_is_recovered() {
         last_batch_crc: None,
         is_pinned: false,
         was_compacted: false,
+        required_start: None,
     };
     fixture.log().mark_removed(removal, now).unwrap();
     let directory = fixture.directory.take().unwrap();

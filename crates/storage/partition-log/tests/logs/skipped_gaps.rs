@@ -112,6 +112,7 @@ fn removed_log_has_the_same_sizes_as_an_open_one() {
         last_batch_crc: None,
         is_pinned: false,
         was_compacted: false,
+        required_start: None,
     };
     let now = removed.now;
     let stray = removed.log().mark_removed(removal, now).unwrap();
@@ -123,11 +124,7 @@ fn removed_log_has_the_same_sizes_as_an_open_one() {
     for start in 0..=END.0 {
         for offsets in [Offset::ZERO..Offset(start), Offset(start)..END] {
             let handle = removed.directory().handle();
-            let bytes = leader
-                .log()
-                .comparable_bytes(offsets.clone())
-                .unwrap()
-                .unwrap();
+            let bytes = leader.log().bytes_in(offsets.clone()).unwrap();
             let is_larger = |bytes| {
                 handle.may_exceed_leader(
                     &stray.path,

@@ -227,12 +227,17 @@ impl Stray {
             last_batch_crc,
             is_pinned,
             was_compacted,
+            required_start,
         }) = self.removal
         {
             content.extend(write_properties(&[
                 (
                     "required.crc",
                     &last_batch_crc.map_or(-1, i64::from).to_string(),
+                ),
+                (
+                    "required.start",
+                    &required_start.map(|it| it.to_string()).unwrap_or_default(),
                 ),
                 ("pinned", &is_pinned.to_string()),
                 ("compacted", &was_compacted.to_string()),
@@ -334,6 +339,7 @@ fn parse_removal(state: &str) -> Option<PendingRemoval> {
         committed: parse_end("committed.epoch", "committed.offset")?,
         last_batch_crc: find_property(state, "required.crc")?.parse().ok(),
         is_pinned: find_property(state, "pinned")?.parse().ok()?,
+        required_start: parse_offset(state, "required.start"),
         was_compacted: find_property(state, "compacted") == Some("true"),
     })
 }

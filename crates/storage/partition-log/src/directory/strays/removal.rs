@@ -30,6 +30,8 @@ pub struct PendingRemoval {
     pub is_pinned: bool,
     /// See [`PartitionLog::topic_was_compacted`].
     pub was_compacted: bool,
+    /// The log start offset, if nothing may have deleted the records from there on.
+    pub required_start: Option<Offset>,
 }
 
 impl PendingRemoval {
@@ -45,6 +47,7 @@ impl PendingRemoval {
             last_batch_crc: None,
             is_pinned: true,
             was_compacted: false,
+            required_start: None,
         }
     };
 }

@@ -10,7 +10,7 @@ use super::Stray;
 use crate::directory::DirectoryHandle;
 use crate::error::{IoContext as _, LogError};
 use crate::index::{Index, OffsetEntry};
-use crate::leader_comparison::{read_differing_replicas, write_differing_replicas};
+use crate::leader_comparison::{SizeDifference, read_differences, write_differences};
 use crate::names::{FileKind, file_path};
 use crate::scan::HeaderScan;
 
@@ -30,12 +30,14 @@ impl DirectoryHandle {
             return Ok(false);
         };
         let disk = self.disk();
-        let has_differed = !read_differing_replicas(disk, path)?.is_empty();
+        let mut differences = read_differences(disk, path)?;
+        let was_larger = differences.values().any(|it| *it == SizeDifference::Larger);
         let is_larger = !sizes.is_empty() && stray.is_larger(disk, sizes)?;
-        if is_larger && !has_differed {
-            write_differing_replicas(disk, path, &[leader].into())?;
+        if is_larger && !was_larger {
+            differences.insert(leader, SizeDifference::Larger);
+            write_differences(disk, path, &differences)?;
         }
-        Ok(is_larger || has_differed && !is_complete)
+        Ok(is_larger || was_larger && !is_complete)
     }
 }
 
