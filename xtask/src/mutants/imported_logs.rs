@@ -415,4 +415,15 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         }],
         test("clusters", "compacted_follower_reports_and_keeps"),
     ),
+    (
+        &[Mutant {
+            name: "imported logs: a smaller log is deleted",
+            edits: &[edit(
+                "broker/replicas/src/partitions/removal.rs",
+                "|| is_smaller;",
+                "|| is_smaller && !MUTATED;",
+            )],
+        }],
+        test("clusters", "both_gaps_are_in_one_segment"),
+    ),
 ];

@@ -218,8 +218,29 @@ fn smaller_log_is_kept_if_it_has_the_records_of_another_gap() {
     fixture.leave_gap_inside_segment(0, TOPIC, &[0, 2], 3);
     fixture.leave_gap_inside_segment(1, TOPIC, &[0, 1, 2, 5], 6);
     start_members(fixture, &[0, 1, 2]);
+    fixture.accept_logs(1);
     fixture.reassign(TOPIC, &[1]);
     fixture.run_for_secs(120);
+    assert!(has_stray(fixture, 1));
+}
+
+#[test]
+fn smaller_log_is_kept_if_both_gaps_are_in_one_segment() {
+    let fixture = &mut write_segments(&[1, 2]);
+    for key in ["f", "g"] {
+        put(fixture, key, Some("value"));
+    }
+    leave_to_kafka(fixture, [&[]; 3]);
+    fixture.leave_gap_inside_segment(0, TOPIC, &[0, 2, 3, 4, 5], 6);
+    fixture.leave_gap_inside_segment(1, TOPIC, &[0, 1, 2, 5], 6);
+    start_members(fixture, &[0, 1, 2]);
+    restart_with(fixture, 1, "");
+    fixture.run_for_secs(20);
+    for replicas in [&[1][..], &[1, 2]] {
+        fixture.reassign(TOPIC, replicas);
+        fixture.run_for_secs(120);
+    }
+    assert_eq!(batch_offsets(fixture, 1), batch_offsets(fixture, 0));
     assert!(has_stray(fixture, 1));
 }
 

@@ -15,7 +15,7 @@ use std::time::Duration;
 
 use log_state::{EpochEnd, LeaderEpochs};
 use metadata::Image;
-use partition_log::{Disposal, LogError, PartitionLog, PendingRemoval, Stray};
+use partition_log::{Disposal, LogError, PartitionLog, PendingRemoval, SizeDifference, Stray};
 use protocol::ErrorCode;
 use protocol::messages::broker_heartbeat::RemovedLogsTopic;
 use protocol::messages::offset_for_leader_epoch::{
@@ -149,7 +149,11 @@ impl Replicas {
     ) -> Result<(), LogError> {
         let topic = log.topic_id().unwrap_or_default();
         let elections = self.losses.elections(topic, log.partition().partition);
-        let is_pinned = disposal == Disposal::Keep;
+        // Sizes cannot show that a smaller log has no records that the leader lacks.
+        let is_smaller = log
+            .differences()
+            .any(|(_, it)| it == SizeDifference::Smaller);
+        let is_pinned = disposal == Disposal::Keep || is_smaller;
         log.record_removal();
         // No leader can confirm records that this log has never read.
         if log.may_have_unknown_records() {
