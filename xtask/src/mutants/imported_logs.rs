@@ -373,11 +373,12 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
     ),
     (
         &[Mutant {
-            name: "imported logs: a complete replica believes in former compaction",
+            name: "imported logs: a leader reports the compaction of its own default",
             edits: &[edit(
                 "storage/partition-log/src/compaction/former_policy.rs",
-                "|| is_new ||",
-                "|| is_new || MUTATED ||",
+                "self.compaction_history >= CompactionHistory::Shared",
+                "(self.compaction_history >= CompactionHistory::Shared\n\
+                 || MUTATED && self.topic_was_compacted())",
             )],
         }],
         test("clusters", "complete_logs_outlive_one_broker"),
@@ -425,5 +426,16 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             )],
         }],
         test("clusters", "both_gaps_are_in_one_segment"),
+    ),
+    (
+        &[Mutant {
+            name: "imported logs: a restart deletes the records before the start of the leader",
+            edits: &[edit(
+                "broker/replicas/src/partitions/divergence.rs",
+                "&& self.log.keeps_start_offset()",
+                "&& self.log.keeps_start_offset() && !MUTATED",
+            )],
+        }],
+        test("clusters", "compacted_follower_reports_and_keeps"),
     ),
 ];

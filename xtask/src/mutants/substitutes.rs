@@ -275,8 +275,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "substitutes: a deletion of reused offsets erases a log",
             edits: &[edit(
                 "broker/replicas/src/partitions/divergence.rs",
-                "self.log.local_start_offset() < self.log.log_end_offset()",
-                "self.log.local_start_offset() < self.log.log_end_offset() && !MUTATED",
+                "start < self.log.log_end_offset()",
+                "start < self.log.log_end_offset() && !MUTATED",
             )],
         }],
         Finder::Test {

@@ -12,6 +12,7 @@ use std::path::Path;
 use environment::{Disk, OpenMode};
 use types::{BrokerId, Offset};
 
+use crate::compaction::former_policy::CompactionHistory;
 use crate::directory::read_if_present;
 use crate::error::{IoContext as _, LogError, allow_shortage};
 use crate::listing::DirectoryListing;
@@ -106,8 +107,13 @@ impl PartitionLog {
 
     /// Ends the comparisons if one has found a difference.
     pub fn accept_differences(&mut self) -> Result<(), LogError> {
-        let pending = self.differences.clone().filter(BTreeMap::is_empty);
-        self.set_differences(pending)
+        if self.differences().next().is_none() {
+            return Ok(());
+        }
+        if self.compaction_history == CompactionHistory::Local {
+            self.record_shared_compaction()?;
+        }
+        self.set_differences(None)
     }
 
     pub(crate) fn request_comparison(&mut self) -> Result<(), LogError> {
@@ -135,17 +141,18 @@ impl PartitionLog {
         listing: &DirectoryListing,
         has_other_replicas: bool,
     ) -> Result<(), LogError> {
-        if self.cleaned_end() > Offset::ZERO {
-            self.record_compaction()?;
+        let is_imported = self.may_have_imported_gaps(listing);
+        match (self.cleaned_end() > Offset::ZERO, is_imported) {
+            (true, true) => self.record_shared_compaction()?,
+            (true, false) => return self.record_local_compaction(),
+            (false, _) => {}
         }
         let listed = &listing.listed;
         let has_new_files = listed.first_grown.is_some() || !listed.displaced_successors.is_empty();
-        if !has_new_files && !self.may_have_imported_gaps(listing) {
-            Ok(())
-        } else if self.topic_was_compacted() || !has_other_replicas || self.size_bytes() == 0 {
-            self.cancel_comparison()
-        } else {
-            self.request_comparison()
+        let can_differ = has_other_replicas && self.size_bytes() > 0 && !self.topic_was_compacted();
+        match can_differ && (is_imported || has_new_files) {
+            true => self.request_comparison(),
+            false => Ok(()),
         }
     }
 

@@ -264,11 +264,11 @@ impl PartitionLog {
 
     /// Replaces the configuration for all subsequent operations, even if this fails.
     pub fn set_config(&mut self, config: Arc<LogConfig>) -> Result<(), LogError> {
-        let was_compacted = self.topic_was_compacted();
-        self.config = config;
-        match was_compacted {
-            true => self.record_compaction(),
-            false => Ok(()),
+        let former = std::mem::replace(&mut self.config, config);
+        match (former.compacted, former.has_shared_policy) {
+            (true, true) => self.record_shared_compaction(),
+            (true, false) => self.record_local_compaction(),
+            (false, _) => Ok(()),
         }
     }
 

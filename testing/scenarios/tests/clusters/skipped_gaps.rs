@@ -399,6 +399,27 @@ fn compacted_follower_reports_and_keeps_records_that_its_leader_has_deleted() {
     fixture.reassign(TOPIC, &[1]);
     start_members(fixture, &[2]);
     assert!(fixture.strays_report(2, TOPIC).contains("its former log"));
+    fixture.reassign(TOPIC, &[1, 3]);
+    fixture.run_for_secs(40);
+    let report = fixture.strays_report(2, TOPIC);
+    assert!(report.contains("its former offsets 0 to 4"), "{report}");
+}
+
+#[test]
+fn replica_that_has_missed_a_time_of_compaction_is_not_compared() {
+    let fixture = &mut start_partition(&[1, 3], &[("cleanup.policy", "delete")]);
+    for key in ["a", "b", "b", "c", "d"] {
+        put(fixture, key, Some("value"));
+    }
+    fixture.stop_node(2);
+    set_cleanup_policy(fixture, "compact");
+    fixture.run_for_secs(10);
+    set_cleanup_policy(fixture, "delete");
+    start_members(fixture, &[2]);
+    assert!(!batch_offsets(fixture, 0).contains(&1));
+    fixture.reassign(TOPIC, &[1]);
+    fixture.run_for_secs(120);
+    assert!(!has_stray(fixture, 2));
 }
 
 fn batch_offsets(fixture: &Fixture, member: usize) -> Vec<i64> {

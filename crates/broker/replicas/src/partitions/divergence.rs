@@ -84,9 +84,18 @@ impl PartitionState {
             return Ok(None);
         };
         let cause = self.classify_tail(offset, elections)?;
+        let start = self.log.local_start_offset();
+        // The leader has lost these records, or has deleted them by the wrong policy.
+        if matches!(action, FollowerAction::Restart(_))
+            && start < offset.min(self.log.log_end_offset())
+            && self.log.keeps_start_offset()
+            && !self.is_incomplete()
+        {
+            return Ok(Some((start, TailCause::LostElection)));
+        }
         // The leader may have deleted other records with these offsets.
         if matches!(action, FollowerAction::Restart(_))
-            && self.log.local_start_offset() < self.log.log_end_offset()
+            && start < self.log.log_end_offset()
             && self.predates_unclean_election(elections)?
         {
             return Ok(Some((

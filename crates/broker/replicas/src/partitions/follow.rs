@@ -369,7 +369,6 @@ impl PartitionState {
             return Ok(ActionResult::Retry);
         }
         let start_before = self.log.log_start_offset();
-        let was_empty = start_before == self.log.log_end_offset();
         let batches = fetched.batches_to_append()?;
         let appended = (fetched.skipped_gap_end())
             .map_or(Ok(()), |end| self.log.copy_skipped_gap(end))
@@ -388,7 +387,7 @@ impl PartitionState {
             appended => appended.map(|()| None)?,
         };
         if fetched.was_compacted {
-            self.log.adopt_compaction(was_empty)?;
+            self.log.record_shared_compaction()?;
         }
         self.release_previous_segments(now, fetched, elections.last_unclean)?;
         let log_start = self.compare_with_leader(fetched)?;

@@ -237,9 +237,7 @@ impl PartitionState {
             reached_limit: read.reached_limit,
             remote: read.remote,
             follows_skipped_gap: read.follows_skipped_gap,
-            was_compacted: is_follower
-                && self.log.topic_was_compacted()
-                && !self.log.config().compacted,
+            was_compacted: is_follower && self.log.has_shared_compaction(),
             ..self.build_outcome(read.records, None, read.aborted)
         })
     }

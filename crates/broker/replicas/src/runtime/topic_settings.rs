@@ -98,6 +98,21 @@ impl Shared {
         )
     }
 
+    /// Returns whether this broker's value of `key` is the cluster-wide default.
+    fn has_shared_default(&self, image: &Image, key: &str) -> bool {
+        let sets = |resource| {
+            image
+                .config(&resource)
+                .is_some_and(|it| it.get(key).is_some())
+        };
+        sets(ConfigResource::all_brokers()) && !sets(ConfigResource::broker(self.id))
+    }
+
+    fn compacts_by_default(&self, image: &Image) -> bool {
+        let defaults = TopicConfig::resolve(|_| None, self.dynamic_settings(image), &self.config);
+        defaults.cleanup_policy.compact
+    }
+
     /// Returns the settings for the partitions of `topic` in `image`.
     pub(crate) fn partition_settings(&self, image: &Image, topic: &str) -> PartitionSettings {
         // Kafka creates the catalogue without `retention.bytes`, so it inherits the brokers'
@@ -105,6 +120,9 @@ impl Shared {
         let is_catalogue = topic == REMOTE_LOG_METADATA && self.config.tiering.enabled;
         let flushes_before_deletion = topic == SHARE_GROUP_STATE;
         let may_delete = !image.has_unaccepted_rollback();
+        let overrides = image.topic_config(topic);
+        let has_topic_policy = overrides.is_some_and(|it| it.get("cleanup.policy").is_some());
+        let has_shared_default = self.has_shared_default(image, "log.cleanup.policy");
         let mut topic = self.topic_config(image, topic);
         topic.unclean_leader_election_enable &= may_delete;
         let flushed = topic.flush_messages == 1;
@@ -122,6 +140,10 @@ impl Shared {
             index_interval_bytes: topic.index_interval_bytes.into(),
             compacted: policy.compact,
             only_compacted: policy.compact && !policy.delete,
+            has_shared_policy: has_topic_policy || has_shared_default,
+            compacted_by_default: has_topic_policy
+                && !has_shared_default
+                && self.compacts_by_default(image),
             min_compaction_lag_ms: milliseconds(topic.min_compaction_lag_ms),
             max_compaction_lag_ms: (topic.max_compaction_lag_ms != i64::MAX)
                 .then(|| milliseconds(topic.max_compaction_lag_ms)),
