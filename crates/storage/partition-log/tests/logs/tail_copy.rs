@@ -89,6 +89,23 @@ fn only_the_oldest_expiring_tails_make_room() {
     }
 }
 
+/// Release 0.3 lets all strays of a removed replica expire, and preserves only `set.aside.ms`.
+#[test]
+fn kept_records_do_not_expire_in_or_after_a_downgrade() {
+    let mut fixture = flushed_log(40);
+    let file = (set_aside(&mut fixture, 10, false).unwrap()).join(".highwater-stray");
+    fixture.restart_clean();
+    assert_eq!(list(&fixture)[0].since, Some(fixture.now.wall));
+    let state = String::from_utf8(fixture.disk.content(&file)).unwrap();
+    let mut lines = state.lines();
+    let since = (lines.find_map(|it| it.strip_prefix("set.aside.ms="))).unwrap();
+    assert_eq!(since.parse(), Ok(i64::MAX));
+    let rewritten = format!("version=1\nset.aside.ms={since}\nremoved=true\n");
+    fixture.disk.set_content(&file, rewritten.into_bytes());
+    fixture.restart_clean();
+    assert!(!list(&fixture)[0].expires);
+}
+
 #[test]
 fn stray_tail_does_not_hide_loss_of_partition_directory() {
     let mut fixture = flushed_log(40);

@@ -21,6 +21,9 @@ use crate::text_files::{self, find_property, write_properties};
 
 pub(in crate::directory) const STATE_FILE: &str = ".highwater-stray";
 const UNASSIGNED: &str = "unassigned";
+/// The `set.aside.ms` of a stray that does not expire. Earlier releases set `removed=true` for all
+/// strays of a removed replica, but preserve this time, so their retention never ends.
+const KEPT_MS: i64 = i64::MAX;
 
 /// A `-stray` directory.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -146,13 +149,15 @@ impl Stray {
         };
         let state = read_if_present(disk, &path.join(STATE_FILE))?.unwrap_or_default();
         let state = String::from_utf8_lossy(&state);
-        let since = find_property(&state, "set.aside.ms").and_then(|text| text.parse().ok());
+        let time = |key| find_property(&state, key)?.parse().ok();
+        let is_kept = time("set.aside.ms") == Some(KEPT_MS);
+        let since = time(if is_kept { "kept.ms" } else { "set.aside.ms" });
         Ok(Self {
             path,
             name: name.clone(),
             topic_id,
             since: since.map(Timestamp),
-            expires: find_property(&state, "removed") == Some("true"),
+            expires: !is_kept && find_property(&state, "removed") == Some("true"),
             is_topic_deleted: find_property(&state, "topic.deleted") == Some("true"),
             is_unassigned: find_property(&state, "cause") == Some(UNASSIGNED),
             recovery_point: parse_offset(&state, "recovery.point").unwrap_or_default(),
@@ -196,14 +201,15 @@ impl Stray {
     }
 
     fn encode_state(&self) -> Vec<u8> {
-        let mut content = write_properties(&[
-            ("version", "1"),
-            (
-                "set.aside.ms",
-                &self.since.map(|it| it.0.to_string()).unwrap_or_default(),
-            ),
-            ("removed", &self.expires.to_string()),
-        ]);
+        let since = self.since.map(|it| it.0.to_string()).unwrap_or_default();
+        let mut content =
+            write_properties(&[("version", "1"), ("removed", &self.expires.to_string())]);
+        content.extend(match self.expires {
+            true => write_properties(&[("set.aside.ms", &since)]),
+            false => {
+                write_properties(&[("set.aside.ms", &KEPT_MS.to_string()), ("kept.ms", &since)])
+            }
+        });
         if self.is_topic_deleted {
             content.extend(write_properties(&[("topic.deleted", "true")]));
         }
