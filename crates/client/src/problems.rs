@@ -54,15 +54,6 @@ impl ReplicaProblem {
     }
 }
 
-/// The settings that limit the records of topics without their own.
-const RETENTION_KEYS: [&str; 5] = [
-    "log.cleanup.policy",
-    "log.retention.bytes",
-    "log.retention.hours",
-    "log.retention.minutes",
-    "log.retention.ms",
-];
-
 /// The fields of a [`crate::BrokerReport`] that `DescribeConfigs` returns.
 #[derive(Debug, Default)]
 pub(crate) struct BrokerDiagnostics {
@@ -83,8 +74,11 @@ impl Connection {
             metadata::UNACCEPTED_ROLLBACK,
             STRAYS_KEY,
             CLOCK_ERROR_KEY,
+            metadata::AGREED_RETENTION_KEY,
+            "log.retention.hours",
+            "log.retention.minutes",
         ];
-        keys.extend(RETENTION_KEYS);
+        keys.extend(settings::RETENTION_DEFAULT_KEYS);
         let entries = self.describe_broker(broker, BROKER_RESOURCE_TYPE, Some(&keys))?;
         let mut found = BrokerDiagnostics::default();
         for (key, value) in entries

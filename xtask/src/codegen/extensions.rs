@@ -86,6 +86,7 @@ const HEARTBEAT_FIELDS: &str = "  LogEnds []LogEnd 0+ tag=18519@0+
     Timestamp int64 0+
   RunProgress int32 0+ tag=18532@0+ default=-1
   ClockMs int64 0+ tag=18533@0+ default=-1
+  RetentionDefaults string 0+ tag=18534@0+
 ";
 
 const CLUSTER_TIME: &str = "  EarliestClockMs int64 0+ tag=18519@0+ default=-1

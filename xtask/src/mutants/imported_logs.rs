@@ -373,18 +373,6 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
     ),
     (
         &[Mutant {
-            name: "imported logs: a leader reports the compaction of its own default",
-            edits: &[edit(
-                "storage/partition-log/src/compaction/former_policy.rs",
-                "self.compaction_history >= CompactionHistory::Shared",
-                "(self.compaction_history >= CompactionHistory::Shared\n\
-                 || MUTATED && self.topic_was_compacted())",
-            )],
-        }],
-        test("clusters", "complete_logs_outlive_one_broker"),
-    ),
-    (
-        &[Mutant {
             name: "imported logs: a removal compares only whole logs",
             edits: &[edit(
                 "broker/broker/src/records/offset_for_leader_epoch.rs",
@@ -437,5 +425,16 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             )],
         }],
         test("clusters", "compacted_follower_reports_and_keeps"),
+    ),
+    (
+        &[Mutant {
+            name: "imported logs: a removal waits for the next maintenance",
+            edits: &[edit(
+                "broker/replicas/src/tiering/inventory.rs",
+                "if is_new {",
+                "if is_new && !MUTATED {",
+            )],
+        }],
+        test("effects", "confirmation_of_removal_does_not"),
     ),
 ];

@@ -32,6 +32,7 @@ mod removed_logs;
 mod restored_catalogue;
 mod restored_znodes;
 mod restores;
+mod retention_defaults;
 mod returning_files;
 mod rewinds;
 mod search;

@@ -12,7 +12,7 @@ fn properties(text: &str) -> Properties {
     Properties::parse(text).expect("well formed")
 }
 
-fn expect_valid(text: &str) -> (BrokerConfig, Vec<Warning>) {
+pub(crate) fn expect_valid(text: &str) -> (BrokerConfig, Vec<Warning>) {
     BrokerConfig::from_properties(&properties(text), "box").unwrap_or_else(|errors| {
         panic!("refused: {errors:?}");
     })

@@ -141,6 +141,7 @@ fn new_incarnation_id(entropy: &dyn Entropy) -> IncarnationId {
 
 fn new_shared(parts: &BrokerParts) -> Shared {
     Shared {
+        retention_defaults: parts.config.retention_defaults().into(),
         id: parts.config.node_id,
         config: Arc::clone(&parts.config),
         cluster_id: parts

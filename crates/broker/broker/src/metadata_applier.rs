@@ -108,6 +108,7 @@ fn apply_metadata(broker: &Broker, cx: &mut Context<'_>, image: Image, delta: &D
             &full_delta
         }
     };
+    shared.warn_of_replaced_retention(&image, delta);
     broker.replicas.apply(cx, &image, delta);
     if just_caught_up {
         broker.replicas.forget_expected_ends();

@@ -1,6 +1,7 @@
 //! The cluster metadata that consumer groups depend on.
 
 use std::fmt::Debug;
+use std::time::Duration;
 
 use assignor_core::TopicSpec;
 use types::{
@@ -48,6 +49,11 @@ pub trait ClusterView: Debug + Send + Sync {
             earliest: now.wall,
             latest: now.wall,
         }
+    }
+
+    /// Returns how long offsets are kept: `offsets.retention.minutes`.
+    fn offsets_retention(&self) -> Duration {
+        Duration::from_secs(7 * 24 * 60 * 60)
     }
 
     /// Returns the earliest time at which the retention of an offset starts. After a restore, the

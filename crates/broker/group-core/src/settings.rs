@@ -22,9 +22,6 @@ pub struct GroupSettings {
     /// `offset.metadata.max.bytes`: maximum length of offset metadata, in UTF-16 code units as in
     /// Kafka.
     pub offset_metadata_max: usize,
-    /// `offsets.retention.minutes`: how long offsets are kept after the group becomes empty or
-    /// after the last commit.
-    pub offsets_retention: Duration,
     /// `offsets.retention.check.interval.ms`: interval between checks for expired offsets.
     pub offsets_retention_check_interval: Duration,
     /// `group.consumer.max.size`: maximum number of members per consumer group.
@@ -47,7 +44,6 @@ impl Default for GroupSettings {
             initial_rebalance_delay: Duration::from_secs(3),
             new_member_join_timeout: Duration::from_secs(5 * 60),
             offset_metadata_max: 4096,
-            offsets_retention: Duration::from_secs(7 * 24 * 60 * 60),
             offsets_retention_check_interval: Duration::from_secs(10 * 60),
             consumer_members_max: usize::MAX,
             assignors: vec![Assignor::Uniform, Assignor::Range],

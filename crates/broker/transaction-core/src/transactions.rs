@@ -6,6 +6,7 @@ pub(crate) mod reconciliation;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+use std::time::Duration;
 
 use coordinator_core::{Shard, Step, Ticket, WriteFailure};
 use types::{Instant, LeaderEpoch, PartitionIndex, ProducerId, Timestamp, TopicId};
@@ -68,6 +69,11 @@ impl Transactions {
 
     pub fn set_version(&mut self, version: TransactionVersion) {
         self.version = version;
+    }
+
+    /// Replaces [`TransactionSettings::expiration`].
+    pub fn set_expiration(&mut self, expiration: Duration) {
+        self.settings.expiration = expiration;
     }
 
     /// Returns whether a transaction is known to be committed, or `None` if it may still be open.

@@ -50,6 +50,7 @@ pub use brokers::register::{
     BrokerRegistrationRequest, RegisteredProcess, RegistrationContext, RegistrationError,
     RegistrationOutcome, StoredRuns, decide_register_broker,
 };
+pub use brokers::retention::decide_agreed_retention;
 pub use brokers::unregister::{UnknownBroker, decide_unregister_broker};
 pub use brokers::{StaleBrokerEpoch, check_broker_epoch};
 pub use clocks::{ClusterTime, compare_clocks};

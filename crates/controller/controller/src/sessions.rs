@@ -10,6 +10,7 @@ use std::time::Duration;
 use controller_core::{Connectivity, RegisteredProcess, Suspicion};
 use environment::ConnectionId;
 use metadata::Image;
+use settings::RetentionDefaults;
 use types::{BrokerEpoch, BrokerId, Instant, Now, Offset, Timestamp};
 
 /// A session lasts at least this many heartbeat intervals.
@@ -35,6 +36,8 @@ pub(crate) struct Session {
     yields_to_elr: bool,
     /// `min.insync.replicas` in the broker's properties file.
     static_min_isr: Option<i32>,
+    /// The text of the retention defaults in that file.
+    retention_defaults: String,
     /// The broker's time in its last heartbeat, and when that arrived.
     clock: Option<Now>,
     /// The heartbeat interval that the broker reported, or else the measured one. Zero if unknown.
@@ -76,6 +79,7 @@ impl Session {
             metadata_stalled_since: None,
             yields_to_elr: false,
             static_min_isr: None,
+            retention_defaults: String::new(),
             clock: None,
             interval: Duration::ZERO,
             was_late: false,
@@ -111,6 +115,7 @@ pub(crate) struct BrokerReport {
     pub(crate) is_metadata_stalled: bool,
     pub(crate) yields_to_elr: bool,
     pub(crate) static_min_isr: Option<i32>,
+    pub(crate) retention_defaults: String,
     pub(crate) clock: Option<Timestamp>,
 }
 
@@ -216,6 +221,7 @@ impl BrokerSessions {
         let since = |id| (id, session.unreachable.get(&id).copied().unwrap_or(now));
         session.unreachable = report.unreachable.iter().copied().map(since).collect();
         session.static_min_isr = report.static_min_isr;
+        session.retention_defaults = report.retention_defaults;
         session.clock = report.clock.map(|wall| Now { instant: now, wall });
         // Prefer the reported interval, because broker pauses inflate the measured one.
         session.interval = report.heartbeat_interval.unwrap_or(session.interval);
@@ -362,6 +368,12 @@ impl BrokerSessions {
             .values()
             .filter_map(|it| it.static_min_isr)
             .max()
+    }
+
+    /// Returns the retention defaults that the registered process of `broker` has reported.
+    pub(crate) fn retention_defaults(&self, broker: BrokerId) -> RetentionDefaults<'_> {
+        let session = self.sessions.get(&broker);
+        RetentionDefaults(session.map_or("", |it| &it.retention_defaults))
     }
 
     /// Returns the unfenced brokers that have sent no heartbeat to this controller.

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use types::{BrokerId, PartitionIndex, TopicId, TopicName};
 
+use crate::AGREED_RETENTION_KEY;
 use crate::image::Image;
 use crate::image::brokers::BrokerRegistration;
 use crate::image::configs::{ConfigResource, ConfigResourceType};
@@ -116,9 +117,9 @@ impl Delta {
     /// Returns whether a cluster-wide default or a setting of any broker has changed.
     #[must_use]
     pub fn changes_broker_settings(&self) -> bool {
-        self.configs.keys().any(|resource| {
+        self.configs.iter().any(|(resource, keys)| {
             resource.resource_type == ConfigResourceType::BROKER
-                && *resource != ConfigResource::internal()
+                && (*resource != ConfigResource::internal() || keys.contains(AGREED_RETENTION_KEY))
         })
     }
 

@@ -10,6 +10,7 @@
 
 #![deny(clippy::disallowed_methods, clippy::disallowed_types)]
 
+mod agreed_retention;
 mod delta;
 mod directory_history;
 mod features;
@@ -36,6 +37,7 @@ mod snapshot;
 mod sorted_map;
 mod unsupported;
 
+pub use agreed_retention::AGREED_RETENTION_KEY;
 pub use delta::{BrokerChange, Delta, PartitionChange, RemovalCause, TopicChange, TopicRemoval};
 pub use directory_history::{DirectoryAge, DirectoryHistory};
 pub use features::{

@@ -20,10 +20,6 @@ pub struct LogConfig {
     pub compacted: bool,
     /// Whether `cleanup.policy` is exactly `compact`.
     pub only_compacted: bool,
-    /// Whether `cleanup.policy` comes from the metadata, so that all brokers have the same.
-    pub has_shared_policy: bool,
-    /// Whether the topic overrides a default of this broker that includes `compact`.
-    pub compacted_by_default: bool,
     /// `min.compaction.lag.ms`: minimum age of a record before it is compacted.
     pub min_compaction_lag_ms: Duration,
     /// `max.compaction.lag.ms`: record age that forces compaction. `None` for no limit.
@@ -64,8 +60,6 @@ impl Default for LogConfig {
             index_interval_bytes: 4096,
             compacted: false,
             only_compacted: false,
-            has_shared_policy: false,
-            compacted_by_default: false,
             min_compaction_lag_ms: Duration::ZERO,
             max_compaction_lag_ms: None,
             delete_retention_ms: Duration::from_secs(24 * 3600),

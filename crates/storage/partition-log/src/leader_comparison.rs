@@ -12,7 +12,6 @@ use std::path::Path;
 use environment::{Disk, OpenMode};
 use types::{BrokerId, Offset};
 
-use crate::compaction::former_policy::CompactionHistory;
 use crate::directory::read_if_present;
 use crate::error::{IoContext as _, LogError, allow_shortage};
 use crate::listing::DirectoryListing;
@@ -110,14 +109,7 @@ impl PartitionLog {
         if self.differences().next().is_none() {
             return Ok(());
         }
-        if self.compaction_history == CompactionHistory::Local {
-            self.record_shared_compaction()?;
-        }
         self.set_differences(None)
-    }
-
-    pub(crate) fn request_comparison(&mut self) -> Result<(), LogError> {
-        self.set_differences(Some(self.differences.clone().unwrap_or_default()))
     }
 
     /// Ends the comparisons unless one has found a difference.
@@ -141,17 +133,14 @@ impl PartitionLog {
         listing: &DirectoryListing,
         has_other_replicas: bool,
     ) -> Result<(), LogError> {
-        let is_imported = self.may_have_imported_gaps(listing);
-        match (self.cleaned_end() > Offset::ZERO, is_imported) {
-            (true, true) => self.record_shared_compaction()?,
-            (true, false) => return self.record_local_compaction(),
-            (false, _) => {}
+        if self.cleaned_end() > Offset::ZERO {
+            return self.record_compaction();
         }
         let listed = &listing.listed;
         let has_new_files = listed.first_grown.is_some() || !listed.displaced_successors.is_empty();
         let can_differ = has_other_replicas && self.size_bytes() > 0 && !self.topic_was_compacted();
-        match can_differ && (is_imported || has_new_files) {
-            true => self.request_comparison(),
+        match can_differ && (self.may_have_imported_gaps(listing) || has_new_files) {
+            true => self.set_differences(Some(self.differences.clone().unwrap_or_default())),
             false => Ok(()),
         }
     }

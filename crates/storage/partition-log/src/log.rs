@@ -265,10 +265,9 @@ impl PartitionLog {
     /// Replaces the configuration for all subsequent operations, even if this fails.
     pub fn set_config(&mut self, config: Arc<LogConfig>) -> Result<(), LogError> {
         let former = std::mem::replace(&mut self.config, config);
-        match (former.compacted, former.has_shared_policy) {
-            (true, true) => self.record_shared_compaction(),
-            (true, false) => self.record_local_compaction(),
-            (false, _) => Ok(()),
+        match former.compacted {
+            true => self.record_compaction(),
+            false => Ok(()),
         }
     }
 

@@ -1,44 +1,60 @@
-//! Reports brokers whose default retention differs.
-//!
-//! Followers adopt their leader's log start offset. So a broker with a shorter retention, such as a
-//! replacement with an outdated file, deletes records on all replicas once it leads.
+//! Reports brokers whose retention defaults differ from other brokers', or are not in effect.
 
 use std::collections::BTreeMap;
 
 use client::BrokerReports;
+use metadata::AGREED_RETENTION_KEY;
+use settings::{RETENTION_DEFAULT_KEYS, RetentionDefaults, UpdateMode};
 
 use crate::humanize;
 
-/// Returns a warning for each setting on which the responding brokers disagree.
+/// Returns a warning for each setting on which the brokers disagree.
 pub(super) fn warnings(reports: &BrokerReports) -> Vec<String> {
-    let keys = [
-        "log.retention.ms",
-        "log.retention.bytes",
-        "log.cleanup.policy",
-    ];
-    let warnings = keys.into_iter().filter_map(|key| warning(reports, key));
-    warnings.collect()
+    let keys = RETENTION_DEFAULT_KEYS.into_iter();
+    keys.filter_map(|key| warning(reports, key)).collect()
 }
 
 fn warning(reports: &BrokerReports, key: &str) -> Option<String> {
+    let configured = brokers_by_value(reports, |values| effective_value(values, key));
+    let replaced = brokers_by_value(reports, |values| {
+        let replaced = RetentionDefaults(values.get(AGREED_RETENTION_KEY)?);
+        replaced.get(key).map(str::to_owned)
+    });
+    let effect = match replaced.is_empty() {
+        true if configured.len() < 2 => return None,
+        true => "and each leader applies its own to all replicas".to_owned(),
+        false => format!(
+            "but it is treated as {} until all registered brokers are running with the same value",
+            replaced.join(", ")
+        ),
+    };
+    let command = match settings::broker_setting(key)?.update {
+        UpdateMode::ReadOnly => String::new(),
+        _ => format!(", or run `highwater config set brokers {key}=VALUE`"),
+    };
+    Some(format!(
+        "different retention: {key} is {}, {effect}; correct the brokers' settings{command}",
+        configured.join(", ")
+    ))
+}
+
+/// Returns `VALUE on BROKERS` for each value that responding brokers have.
+fn brokers_by_value(
+    reports: &BrokerReports,
+    value_of: impl Fn(&BTreeMap<String, String>) -> Option<String>,
+) -> Vec<String> {
     let mut brokers_by_value: BTreeMap<String, Vec<i32>> = BTreeMap::new();
     for (broker, report) in reports {
         if let Ok(report) = report
-            && let Some(value) = effective_value(&report.retention_settings, key)
+            && let Some(value) = value_of(&report.retention_settings)
         {
             brokers_by_value.entry(value).or_default().push(*broker);
         }
     }
-    let values = brokers_by_value
-        .iter()
-        .map(|(value, brokers)| format!("{value} on {}", humanize::nodes("broker", brokers)));
-    (brokers_by_value.len() > 1).then(|| {
-        format!(
-            "different retention: {key} is {}, and each leader deletes records on all replicas; \
-             correct the brokers' settings, or run `highwater config set brokers {key}=VALUE`",
-            Vec::from_iter(values).join(", ")
-        )
-    })
+    Vec::from_iter(brokers_by_value.iter().map(|(value, brokers)| {
+        let value = if value.is_empty() { "empty" } else { value };
+        format!("{value} on {}", humanize::nodes("broker", brokers))
+    }))
 }
 
 /// Returns the value of `key` in a form that is equal for equivalent settings.
@@ -52,11 +68,11 @@ fn effective_value(values: &BTreeMap<String, String>, key: &str) -> Option<Strin
             let mut units = settings::topic_setting("retention.ms")?.synonyms.iter();
             units.find_map(|(key, unit)| limit(key, *unit))
         }
-        "log.retention.bytes" => limit(key, 1),
-        _ => {
+        "log.cleanup.policy" => {
             let mut policies = Vec::from_iter(values.get(key)?.split(',').map(str::trim));
             policies.sort_unstable();
             Some(policies.join(","))
         }
+        _ => limit(key, 1),
     }
 }

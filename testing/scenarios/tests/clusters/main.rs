@@ -83,6 +83,7 @@ mod volumes;
 mod voters;
 mod wrong_backups;
 mod wrong_clocks;
+mod wrong_retention;
 mod wrong_volumes;
 mod znodes;
 mod zookeeper;

@@ -5,7 +5,7 @@ use protocol::messages::offset_commit::OffsetCommitRequest;
 use protocol::messages::offset_fetch::OffsetFetchRequest;
 use scenarios::{Fixture, GROUP, TOPIC, offset_commit_request};
 
-use crate::ledger::{MONTH_MS, Setup, recover, setups, start_ledger, write};
+use crate::ledger::{MONTH_MS, REPLICAS, Setup, recover, setups, start_ledger, write};
 use crate::restores::{back_up, restore};
 
 pub(crate) fn commit_offset(fixture: &mut Fixture, offset: i64) {
@@ -143,10 +143,10 @@ fn retention_of_offsets_starts_again_after_restore() {
         commit_offset(fixture, 1);
         restore(fixture, &[]);
         fixture.run_for_secs(120);
-        fixture.cluster.configure(
-            1,
-            "offsets.retention.minutes=1\noffsets.retention.check.interval.ms=1000",
-        );
+        for member in REPLICAS {
+            let lines = "offsets.retention.minutes=1\noffsets.retention.check.interval.ms=1000";
+            fixture.cluster.configure(member, lines);
+        }
         fixture.declare_restore(1);
         let controller = fixture.cluster.process(0);
         (fixture.cluster.simulation).set_wall_error_ms(controller, controller_error_ms);

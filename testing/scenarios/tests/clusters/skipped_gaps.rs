@@ -5,7 +5,9 @@ use std::path::Path;
 use environment::Disk;
 use environment_sim::Crash;
 use records::Batch;
-use scenarios::{Fixture, TOPIC_RESOURCE, alter_configs_request, member_index, seeds};
+use scenarios::{
+    BROKER_RESOURCE, Fixture, TOPIC_RESOURCE, alter_configs_request, member_index, seeds,
+};
 
 use crate::imported_gaps::{
     KEYS, WITHOUT_SECOND, assert_gap_is_closed, import_without_third, leave_to_kafka,
@@ -358,38 +360,30 @@ fn copies_of_formerly_compacted_log_are_not_compared() {
     assert!(!has_stray(fixture, 1));
 }
 
-#[test]
-fn complete_logs_outlive_one_broker_with_the_wrong_default_policy() {
-    let fixture = &mut start_partition(&[1, 3], &[("cleanup.policy", "delete")]);
+/// Broker 3 compacts the topic, while its leader deletes all records.
+fn delete_on_leader_only() -> Fixture {
+    let mut fixture = start_partition(&[1, 3], &[("retention.ms", "20000")]);
+    fixture.alter_config((BROKER_RESOURCE, "3"), "log.cleanup.policy", "compact");
     let request = alter_configs_request((TOPIC_RESOURCE, TOPIC), &[("cleanup.policy", None)]);
     assert_eq!(fixture.send(1, &request).responses[0].error_code, 0);
     for key in ["a", "b", "b", "c", "d"] {
-        put(fixture, key, Some("value"));
+        put(&mut fixture, key, Some("value"));
     }
-    restart_with(fixture, 2, "log.cleanup.policy=compact\n");
-    fixture.run_for_secs(10);
-    restart_with(fixture, 2, "log.cleanup.policy=delete\n");
-    fixture.run_for_secs(30);
-    assert!(!batch_offsets(fixture, 2).contains(&1));
-    assert!(reports_difference(fixture));
-    // The intact replica follows the compacted one before its removal.
-    restart_with(fixture, 0, "");
-    put(fixture, "e", Some("value"));
+    fixture.run_for_secs(400);
+    fixture
+}
+
+#[test]
+fn warning_of_ignored_log_start_ends_when_the_replica_leads() {
+    let fixture = &mut delete_on_leader_only();
     fixture.reassign(TOPIC, &[3]);
-    fixture.run_for_secs(120);
-    assert!(has_stray(fixture, 0));
+    fixture.run_for_secs(20);
+    assert_eq!(fixture.strays_report(2, TOPIC), "");
 }
 
 #[test]
 fn compacted_follower_reports_and_keeps_records_that_its_leader_has_deleted() {
-    let fixture = &mut start_partition(&[1, 3], &[("retention.ms", "20000")]);
-    restart_with(fixture, 2, "log.cleanup.policy=compact\n");
-    let request = alter_configs_request((TOPIC_RESOURCE, TOPIC), &[("cleanup.policy", None)]);
-    assert_eq!(fixture.send(1, &request).responses[0].error_code, 0);
-    for key in ["a", "b", "b", "c", "d"] {
-        put(fixture, key, Some("value"));
-    }
-    fixture.run_for_secs(400);
+    let fixture = &mut delete_on_leader_only();
     assert!(
         fixture
             .strays_report(2, TOPIC)

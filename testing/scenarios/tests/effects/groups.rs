@@ -178,6 +178,33 @@ fn offsets_of_empty_group_expire_at_retention_check() {
 }
 
 #[test]
+fn offsets_outlast_the_shorter_retention_of_one_broker() {
+    let properties = format!("{SINGLE_OFFSETS_PARTITION}offsets.retention.check.interval.ms=1000");
+    let mut fixture = start_with_own_setting(&properties, "offsets.retention.minutes=1");
+    fixture.create_topic(TOPIC, 1, &[]);
+    find_coordinator(&mut fixture);
+    assert_eq!(commit(&mut fixture, ""), 0);
+    fixture.run_for_secs(80);
+    assert_eq!(fetch_committed_offset(&mut fixture), (0, 7));
+}
+
+/// Restarts one of two brokers with `line`, and leaves the other one stopped.
+pub(crate) fn start_with_own_setting(properties: &str, line: &str) -> Fixture {
+    let properties = format!(
+        "offsets.topic.replication.factor=1\ntransaction.state.log.replication.factor=1\n\
+         transaction.state.log.min.isr=1\n{properties}"
+    );
+    let mut fixture = Fixture::start_new(Layout::Separate(2), &properties);
+    for member in [2, 1] {
+        fixture.stop_node(member);
+    }
+    fixture.cluster.configure(1, line);
+    fixture.start_node(1);
+    fixture.wait_until("the restart", |it| it.is_serving(1));
+    fixture
+}
+
+#[test]
 fn coordinator_loads_offsets_in_chunks_of_load_buffer_size() {
     let load_time = |line: &str| {
         let mut fixture = start_coordinator(line);

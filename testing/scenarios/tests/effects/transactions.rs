@@ -17,6 +17,8 @@ use scenarios::{
 };
 use types::{Offset, ProducerEpoch, ProducerId, Timestamp};
 
+use crate::groups::start_with_own_setting;
+
 pub(crate) const TRANSACTIONAL_ID: &str = "payments";
 pub(crate) const SINGLE_STATE_PARTITION: &str = "transaction.state.log.num.partitions=1\n";
 
@@ -164,6 +166,18 @@ fn unused_transactional_id_expires_at_cleanup_interval() {
         fixture.run_for_ms(30_000);
         assert_eq!(transaction_state(&mut fixture).0, error, "{lines}");
     }
+}
+
+#[test]
+fn transactional_id_outlasts_the_shorter_expiration_of_one_broker() {
+    let frequent_check = "transaction.remove.expired.transaction.cleanup.interval.ms=1000";
+    let mut fixture = wait_for_coordinator(start_with_own_setting(
+        &format!("{SINGLE_STATE_PARTITION}{frequent_check}"),
+        "transactional.id.expiration.ms=60000",
+    ));
+    assert_eq!(init_producer(&mut fixture, 1000).error_code, 0);
+    fixture.run_for_secs(80);
+    assert_eq!(transaction_state(&mut fixture).0, 0);
 }
 
 #[test]

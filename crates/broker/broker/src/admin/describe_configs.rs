@@ -6,7 +6,8 @@ use std::collections::BTreeSet;
 use codec::Text;
 use environment::Reply;
 use metadata::{
-    COMPARES_LOGS_KEY, Config, ConfigResource, ConfigResourceType, Image, NODE_FEATURES_KEY, Topic,
+    AGREED_RETENTION_KEY, COMPARES_LOGS_KEY, Config, ConfigResource, ConfigResourceType, Image,
+    NODE_FEATURES_KEY, Topic,
 };
 use protocol::ErrorCode;
 use protocol::messages::describe_configs::{
@@ -87,6 +88,7 @@ pub(crate) fn describe_configs(
                     .chain(requested_problems(replicas, &image, resource, cx.now))
                     .chain(requested_strays(replicas, &image, resource))
                     .chain(requested_clock_error(shared, resource, cx.now))
+                    .chain(requested_retention(shared, &image, resource))
                     .chain(requested_comparison(&image, resource))
                     .chain(requested_tier_statuses(replicas, &image, resource, cx.now))
                     .chain(requested_listener_problems(security, resource))
@@ -270,6 +272,16 @@ fn requested_clock_error(
 ) -> Option<DescribeConfigsResourceResult> {
     is_broker_queried_for(resource, CLOCK_ERROR_KEY)
         .then(|| diagnostic_entry(CLOCK_ERROR_KEY, shared.clock.error_ms(now).to_string()))
+}
+
+/// Returns an entry if the request contains [`AGREED_RETENTION_KEY`].
+fn requested_retention(
+    shared: &Shared,
+    image: &Image,
+    resource: &DescribeConfigsResource,
+) -> Option<DescribeConfigsResourceResult> {
+    is_broker_queried_for(resource, AGREED_RETENTION_KEY)
+        .then(|| diagnostic_entry(AGREED_RETENTION_KEY, shared.replaced_retention(image)))
 }
 
 /// Returns entries for the records that are set aside, if the request contains [`STRAYS_KEY`].

@@ -6,6 +6,7 @@
 
 use std::fmt;
 use std::sync::Arc;
+use std::time::Duration;
 
 use group_core::share::ShareSettings;
 use group_core::streams::StreamsSettings;
@@ -183,6 +184,10 @@ impl ClusterView for ClusterSnapshot {
 
     fn time(&self, now: Now) -> TimeRange {
         self.clock.read(now)
+    }
+
+    fn offsets_retention(&self) -> Duration {
+        Duration::from_millis(self.config.offsets.retention_ms.cast_unsigned())
     }
 
     fn retention_start_min(&self) -> Timestamp {

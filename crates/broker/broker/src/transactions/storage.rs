@@ -41,11 +41,17 @@ pub(crate) fn new(config: &BrokerConfig, ids: Box<dyn ProducerIds>) -> Transacti
     Transactions::new(settings, ids)
 }
 
+/// The settings that depend on the cluster metadata.
+pub(crate) struct ClusterSettings {
+    version: TransactionVersion,
+    expiration: Duration,
+}
+
 impl StoredShard for Transactions {
     const TOPIC: &'static str = TRANSACTION_STATE;
     const CONTENT_DESCRIPTION: &'static str = "transactions";
 
-    type Metadata = TransactionVersion;
+    type Metadata = ClusterSettings;
 
     fn storage_config(config: &BrokerConfig) -> StorageConfig {
         StorageConfig {
@@ -86,21 +92,31 @@ impl StoredShard for Transactions {
         }))
     }
 
-    fn initial_metadata(_: &Shared) -> TransactionVersion {
-        TransactionVersion(0)
+    fn initial_metadata(shared: &Shared) -> ClusterSettings {
+        ClusterSettings {
+            version: TransactionVersion(0),
+            expiration: shared.config.transactions.id_expiration,
+        }
     }
 
     fn next_metadata(
-        _: &TransactionVersion,
-        _: &Shared,
+        previous: &ClusterSettings,
+        shared: &Shared,
         image: &Arc<Image>,
-        _: &Delta,
-    ) -> TransactionVersion {
-        TransactionVersion(image.transaction_version().unwrap_or_default())
+        delta: &Delta,
+    ) -> ClusterSettings {
+        ClusterSettings {
+            version: TransactionVersion(image.transaction_version().unwrap_or_default()),
+            expiration: match delta.changes_broker_settings() {
+                true => shared.live_config(image).transactions.id_expiration,
+                false => previous.expiration,
+            },
+        }
     }
 
-    fn set_metadata(&mut self, _: &TransactionVersion, current: &Arc<TransactionVersion>) {
-        self.set_version(**current);
+    fn set_metadata(&mut self, _: &ClusterSettings, current: &Arc<ClusterSettings>) {
+        self.set_version(current.version);
+        self.set_expiration(current.expiration);
     }
 
     fn set_partition(&mut self, partition: &PartitionRegistration) {

@@ -91,7 +91,7 @@ impl Groups {
         now: Timestamp,
         records: &mut Vec<GroupRecord>,
     ) -> bool {
-        let retention = self.settings.offsets_retention;
+        let retention = self.cluster.offsets_retention();
         let retention_ms = i64::try_from(retention.as_millis()).unwrap_or(i64::MAX);
         let start_min = self.cluster.retention_start_min();
         let has_expired = |offset: &CommittedOffset| {

@@ -387,7 +387,7 @@ impl PartitionState {
             appended => appended.map(|()| None)?,
         };
         if fetched.was_compacted {
-            self.log.record_shared_compaction()?;
+            self.log.record_compaction()?;
         }
         self.release_previous_segments(now, fetched, elections.last_unclean)?;
         let log_start = self.compare_with_leader(fetched)?;

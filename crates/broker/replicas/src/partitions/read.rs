@@ -237,7 +237,9 @@ impl PartitionState {
             reached_limit: read.reached_limit,
             remote: read.remote,
             follows_skipped_gap: read.follows_skipped_gap,
-            was_compacted: is_follower && self.log.has_shared_compaction(),
+            was_compacted: is_follower
+                && self.log.topic_was_compacted()
+                && !self.log.config().compacted,
             ..self.build_outcome(read.records, None, read.aborted)
         })
     }

@@ -7,6 +7,7 @@ use std::time::Duration;
 use environment::{Endpoint, Entropy, Lane, Role};
 use metadata::Image;
 use partition_log::ClusterClock;
+use protocol::Text;
 use replica_core::BrokerView;
 use settings::BrokerConfig;
 use timeline::Timeline;
@@ -23,6 +24,8 @@ pub struct Shared {
     pub id: BrokerId,
     /// The static configuration. See [`Self::live_config`] for the dynamic overrides.
     pub config: Arc<BrokerConfig>,
+    /// The text of the [`settings::RetentionDefaults`] in `config`.
+    pub retention_defaults: Text,
     /// Unset while the log directories are new and no controller has reported the cluster ID.
     pub cluster_id: OnceLock<String>,
     /// The ID of the first log directory. It tells this broker's metadata fetches from those of a

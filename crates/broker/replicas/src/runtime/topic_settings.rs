@@ -1,7 +1,8 @@
 //! Resolves dynamic broker and topic settings.
 //!
 //! In order of precedence, a value comes from the topic, this broker's dynamic settings, the
-//! cluster-wide dynamic defaults, or the configuration file.
+//! cluster-wide dynamic defaults, or the configuration file. The [`RetentionDefaults`] on which the
+//! brokers have agreed replace those in the file that would delete more.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -12,17 +13,21 @@ use metadata::{ConfigResource, Delta, Image};
 use partition_log::LogConfig;
 use quota_core::AddressLimits;
 use replica_core::{Durability, ReplicaSettings};
-use settings::{BrokerConfig, TopicConfig};
+use settings::{BrokerConfig, RETENTION_DEFAULT_KEYS, RetentionDefaults, TopicConfig};
 
 use crate::partitions::PartitionSettings;
 use crate::runtime::shared::Shared;
 
 impl Shared {
-    /// Returns a lookup function for the dynamic settings that apply to this broker.
-    pub fn dynamic_settings<'a>(
-        &self,
-        image: &'a Image,
-    ) -> impl Fn(&str) -> Option<&'a str> + use<'a> {
+    /// Returns a lookup function for the settings in `image` that replace those in this broker's
+    /// file.
+    pub fn dynamic_settings<'a>(&'a self, image: &'a Image) -> impl Fn(&str) -> Option<&'a str> {
+        let (stored, agreed) = (self.stored_settings(image), self.agreed_settings(image));
+        move |key| stored(key).or_else(|| agreed(key))
+    }
+
+    /// Returns a lookup function for the settings that an operator has stored for this broker.
+    fn stored_settings<'a>(&self, image: &'a Image) -> impl Fn(&str) -> Option<&'a str> + use<'a> {
         let broker_config = image.config(&ConfigResource::broker(self.id));
         let cluster_defaults = image.config(&ConfigResource::all_brokers());
         move |key| {
@@ -30,6 +35,37 @@ impl Shared {
             value
                 .or_else(|| cluster_defaults.and_then(|config| config.get(key)))
                 .map(|value| &**value)
+        }
+    }
+
+    /// Returns a lookup function for the agreed retention defaults that apply to this broker.
+    fn agreed_settings<'a>(&'a self, image: &'a Image) -> impl Fn(&str) -> Option<&'a str> {
+        let file = RetentionDefaults(self.retention_defaults.as_str());
+        let agreed = Some(RetentionDefaults(image.agreed_retention())).filter(|it| *it != file);
+        move |key| agreed?.replacement(key, file, self.stored_settings(image))
+    }
+
+    /// Returns the text of the agreed retention defaults that replace those in this broker's file.
+    pub fn replaced_retention(&self, image: &Image) -> String {
+        let agreed = self.agreed_settings(image);
+        let keys = RETENTION_DEFAULT_KEYS.into_iter();
+        RetentionDefaults::format(keys.filter_map(|key| Some((key, agreed(key)?))))
+    }
+
+    /// Warns of [`Self::replaced_retention`] when this broker is unfenced. The controller has
+    /// handled its first report by then.
+    pub fn warn_of_replaced_retention(&self, image: &Image, delta: &Delta) {
+        let before = delta.brokers.get(&self.id).map(|it| it.before.as_ref());
+        if before.is_some_and(|it| it.is_none_or(|it| it.fenced))
+            && image.is_active(self.id)
+            && let replaced = self.replaced_retention(image)
+            && !replaced.is_empty()
+        {
+            tracing::warn!(
+                "this broker's file would delete data that the cluster has kept so far: using \
+                 `{replaced}` until all registered brokers have the same values. Run `highwater \
+                 cluster health`"
+            );
         }
     }
 
@@ -98,21 +134,6 @@ impl Shared {
         )
     }
 
-    /// Returns whether this broker's value of `key` is the cluster-wide default.
-    fn has_shared_default(&self, image: &Image, key: &str) -> bool {
-        let sets = |resource| {
-            image
-                .config(&resource)
-                .is_some_and(|it| it.get(key).is_some())
-        };
-        sets(ConfigResource::all_brokers()) && !sets(ConfigResource::broker(self.id))
-    }
-
-    fn compacts_by_default(&self, image: &Image) -> bool {
-        let defaults = TopicConfig::resolve(|_| None, self.dynamic_settings(image), &self.config);
-        defaults.cleanup_policy.compact
-    }
-
     /// Returns the settings for the partitions of `topic` in `image`.
     pub(crate) fn partition_settings(&self, image: &Image, topic: &str) -> PartitionSettings {
         // Kafka creates the catalogue without `retention.bytes`, so it inherits the brokers'
@@ -120,9 +141,6 @@ impl Shared {
         let is_catalogue = topic == REMOTE_LOG_METADATA && self.config.tiering.enabled;
         let flushes_before_deletion = topic == SHARE_GROUP_STATE;
         let may_delete = !image.has_unaccepted_rollback();
-        let overrides = image.topic_config(topic);
-        let has_topic_policy = overrides.is_some_and(|it| it.get("cleanup.policy").is_some());
-        let has_shared_default = self.has_shared_default(image, "log.cleanup.policy");
         let mut topic = self.topic_config(image, topic);
         topic.unclean_leader_election_enable &= may_delete;
         let flushed = topic.flush_messages == 1;
@@ -140,10 +158,6 @@ impl Shared {
             index_interval_bytes: topic.index_interval_bytes.into(),
             compacted: policy.compact,
             only_compacted: policy.compact && !policy.delete,
-            has_shared_policy: has_topic_policy || has_shared_default,
-            compacted_by_default: has_topic_policy
-                && !has_shared_default
-                && self.compacts_by_default(image),
             min_compaction_lag_ms: milliseconds(topic.min_compaction_lag_ms),
             max_compaction_lag_ms: (topic.max_compaction_lag_ms != i64::MAX)
                 .then(|| milliseconds(topic.max_compaction_lag_ms)),

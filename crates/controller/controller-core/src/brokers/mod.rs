@@ -6,6 +6,7 @@ mod directory_age;
 pub(crate) mod fence;
 pub(crate) mod heartbeat;
 pub(crate) mod register;
+pub(crate) mod retention;
 pub(crate) mod unregister;
 
 use std::fmt;

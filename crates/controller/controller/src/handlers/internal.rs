@@ -1,22 +1,22 @@
-//! Internal jobs: activation, self-registration, fencing, token expiration, election sweeps and the
-//! balancer's steps.
+//! Jobs that the controller starts itself, such as activation, fencing and election sweeps.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use controller_core::{
-    ControllerRegistrationRequest, PlannedSteps, decide_activation, decide_balancer_steps,
-    decide_fence, decide_leaders_for_leaderless, decide_preferred_leaders, decide_recoveries,
-    decide_register_controller, decide_remove_expired_delegation_tokens,
+    ControllerRegistrationRequest, PlannedSteps, decide_activation, decide_agreed_retention,
+    decide_balancer_steps, decide_fence, decide_leaders_for_leaderless, decide_preferred_leaders,
+    decide_recoveries, decide_register_controller, decide_remove_expired_delegation_tokens,
     decide_unreachable_leaders, initial_mode_record, supported_features,
 };
-use metadata::{BrokerRegistration, Endpoint, Image, Term};
+use metadata::{BrokerRegistration, Endpoint, Image, Record, Term};
 use metadata_store::{SessionEpoch, migration_id};
 use timeline::Trigger;
 use timeline_core::Cause;
 use types::{BrokerId, Uuid};
 
 use crate::job::{DecisionContext, FollowUp, Job, JobResult, Sweep};
+use crate::sessions::BrokerSessions;
 use crate::settings::ControllerSettings;
 
 /// Maximum number of elections per sweep job.
@@ -85,6 +85,23 @@ impl Job for SelfRegistration {
     fn decide(&self, context: &DecisionContext<'_>) -> JobResult {
         let decision = decide_register_controller(context.cluster(), self.0.clone());
         JobResult::without_reply(decision.records, FollowUp::Nothing)
+    }
+}
+
+/// Records the retention defaults on which all brokers agree.
+#[derive(Debug)]
+pub(crate) struct RetentionAgreement;
+
+impl RetentionAgreement {
+    pub(crate) fn record(image: &Image, sessions: &BrokerSessions) -> Option<Record> {
+        decide_agreed_retention(image, |id| sessions.retention_defaults(id))
+    }
+}
+
+impl Job for RetentionAgreement {
+    fn decide(&self, context: &DecisionContext<'_>) -> JobResult {
+        let record = Self::record(context.image, context.sessions);
+        JobResult::without_reply(Vec::from_iter(record), FollowUp::Nothing)
     }
 }
 

@@ -15,7 +15,8 @@ use types::{BrokerId, ControllerEpoch, Instant, Now, Offset, Timestamp};
 
 use super::{State, authorizer};
 use crate::handlers::internal::{
-    Activation, Fencing, RemoveExpiredTokens, SelfRegistration, SweepPartitions, UnreachableLeaders,
+    Activation, Fencing, RemoveExpiredTokens, RetentionAgreement, SelfRegistration,
+    SweepPartitions, UnreachableLeaders,
 };
 use crate::job::{DecisionInputs, FollowUp, Sweep, current_connectivity};
 use crate::sessions::BrokerReport;
@@ -314,8 +315,7 @@ impl State {
         }
     }
 
-    /// Stores what a heartbeat says about other nodes, and queues a decision if its sender cannot
-    /// reach some brokers.
+    /// Stores what a heartbeat reports, and queues the decisions that may follow from it.
     pub(crate) fn store_broker_report(&mut self, now: Now, heartbeat: &BrokerHeartbeatRequest) {
         let broker = BrokerId(heartbeat.broker_id);
         let reported = heartbeat.unreachable_brokers.iter().copied().map(BrokerId);
@@ -327,9 +327,15 @@ impl State {
             is_metadata_stalled: heartbeat.metadata_stalled,
             yields_to_elr: heartbeat.yields_to_elr,
             static_min_isr: Some(heartbeat.static_min_isr).filter(|it| *it > 0),
+            retention_defaults: heartbeat.retention_defaults.as_str().to_owned(),
             clock: Some(Timestamp(heartbeat.clock_ms)).filter(|it| it.0 >= 0),
         };
         self.sessions.set_report(broker, report, now.instant);
+        if heartbeat.retention_defaults.as_str() != self.image.agreed_retention()
+            && RetentionAgreement::record(&self.image, &self.sessions).is_some()
+        {
+            self.driver.push(Box::new(RetentionAgreement), now.instant);
+        }
         if let Some(store) = self.store.embedded() {
             store.add_controllers_to_check(heartbeat.controllers.iter().map(|it| {
                 let (host, port) = (it.host.as_str().to_owned(), it.port);

@@ -355,6 +355,29 @@ fn different_default_retention_causes_a_warning() {
 }
 
 #[test]
+fn retention_that_is_not_in_effect_causes_a_warning() {
+    let settings = [
+        ("offsets.retention.minutes", "1"),
+        (
+            metadata::AGREED_RETENTION_KEY,
+            "offsets.retention.minutes=9",
+        ),
+    ];
+    let report = BrokerReport {
+        retention_settings: settings.map(|(key, it)| (key.into(), it.into())).into(),
+        ..healthy_report()
+    };
+    assert_eq!(
+        status([Ok(report)]).findings().warnings,
+        [
+            "different retention: offsets.retention.minutes is 1 on broker 4, but it is treated \
+             as 9 on broker 4 until all registered brokers are running with the same value; \
+             correct the brokers' settings"
+        ]
+    );
+}
+
+#[test]
 fn different_clock_is_a_warning() {
     let behind = BrokerReport {
         clock_error_ms: -3_599_990,

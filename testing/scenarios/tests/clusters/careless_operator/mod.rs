@@ -1,5 +1,6 @@
 //! Random histories in which an operator stops the cluster in any order, damages or restores disks
-//! and metadata, moves the partition, starts the nodes in any order or late, and forces elections.
+//! and metadata, moves the partition, starts the nodes in any order, late or with a wrong file, and
+//! forces elections.
 //!
 //! Every acknowledged record that is still on a disk stays in the partition, unless the operator
 //! has put it at risk. It must then be set aside. A cluster that looks healthy accepts writes, and
@@ -56,6 +57,12 @@ impl History {
             ] {
                 fixture.alter_config((TOPIC_RESOURCE, TOPIC), key, value);
             }
+        }
+        if seed % 2 == 1 {
+            let member = REPLICAS[seed as usize % REPLICAS.len()];
+            println!("member {member} restarts with the wrong retention");
+            let lines = "log.retention.ms=1\nlog.retention.check.interval.ms=5000";
+            fixture.cluster.configure(member, lines);
         }
         Self {
             fixture,

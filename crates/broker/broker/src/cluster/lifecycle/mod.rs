@@ -291,6 +291,7 @@ impl Lifecycle {
                 reports_logs: true,
                 clock_ms: cx.now.wall.0,
                 static_min_isr: static_min_isr(&self.shared).unwrap_or(0),
+                retention_defaults: self.shared.retention_defaults.clone(),
             }
         };
         let to = self.shared.controllers.short_request_target();

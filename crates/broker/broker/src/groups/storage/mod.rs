@@ -7,7 +7,6 @@ mod share;
 mod streams;
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use bytes::Bytes;
 use codec::{DecodeError, EncodeError, Reader};
@@ -47,14 +46,12 @@ fn decode_pair<K: CoordinatorKey>(
 
 pub(crate) fn new(config: &BrokerConfig) -> Groups {
     let (group, consumer, offsets) = (&config.group, &config.consumer_group, &config.offsets);
-    let retention_ms = u64::try_from(offsets.retention_ms).unwrap_or(u64::MAX);
     Groups::new(GroupSettings {
         session_timeout_min: group.session_timeout_min,
         session_timeout_max: group.session_timeout_max,
         members_max: usize::try_from(group.members_max).unwrap_or(usize::MAX),
         initial_rebalance_delay: group.initial_rebalance_delay,
         offset_metadata_max: usize::try_from(offsets.metadata_bytes_max).unwrap_or(usize::MAX),
-        offsets_retention: Duration::from_millis(retention_ms),
         offsets_retention_check_interval: offsets.retention_check_interval,
         consumer_members_max: usize::try_from(consumer.members_max).unwrap_or(usize::MAX),
         assignors: enabled_assignors(config),

@@ -56,6 +56,8 @@ pub mod request {
         pub run_progress: i32,
         /// `ClockMs`, int64, versions 0+, tag 18533, default -1.
         pub clock_ms: i64,
+        /// `RetentionDefaults`, string, versions 0+, tag 18534.
+        pub retention_defaults: Text,
     }
 
     impl Default for BrokerHeartbeatRequest {
@@ -83,6 +85,7 @@ pub mod request {
                 branches: Default::default(),
                 run_progress: -1,
                 clock_ms: -1,
+                retention_defaults: Default::default(),
             }
         }
     }
@@ -171,6 +174,10 @@ pub mod request {
                         value.run_progress = reader.i32("BrokerHeartbeatRequest.RunProgress")?
                     }
                     18533 => value.clock_ms = reader.i64("BrokerHeartbeatRequest.ClockMs")?,
+                    18534 => {
+                        value.retention_defaults =
+                            reader.text("BrokerHeartbeatRequest.RetentionDefaults", true)?
+                    }
                     _ => tags.skip(reader)?,
                 }
             }
@@ -310,6 +317,15 @@ pub mod request {
             if self.clock_ms != -1 {
                 let start = writer.begin_tag(&count, 18533);
                 writer.i64(self.clock_ms);
+                writer.end_tag(start);
+            }
+            if !self.retention_defaults.is_empty() {
+                let start = writer.begin_tag(&count, 18534);
+                writer.text(
+                    "BrokerHeartbeatRequest.RetentionDefaults",
+                    true,
+                    &self.retention_defaults,
+                )?;
                 writer.end_tag(start);
             }
 

@@ -1,0 +1,133 @@
+//! One broker's file has other retention defaults than the cluster's.
+
+use metadata::AGREED_RETENTION_KEY;
+use scenarios::{
+    BROKER_RESOURCE, Fixture, Layout, TOPIC, TOPIC_RESOURCE, broker_id, describe_configs_request,
+};
+
+use crate::ledger::{REPLICAS, Setup, recover, setups, start_ledger, stored, write};
+
+const FREQUENT_CLEANUP: &str = "log.initial.task.delay.ms=100\nlog.cleaner.backoff.ms=100\n\
+    log.retention.check.interval.ms=1000\nlog.cleaner.min.cleanable.ratio=0\nlog.roll.ms=100\n\
+    log.segment.delete.delay.ms=0\nauto.leader.rebalance.enable=false\n";
+const COMPACT: &str = "log.cleanup.policy=compact\n";
+/// Compaction would remove the first record with the key 1.
+const RECORDS: [u8; 4] = [0, 1, 1, 2];
+
+fn start(setup: Setup, properties: &str) -> Fixture {
+    let mut fixture = start_ledger(1, setup, &format!("{FREQUENT_CLEANUP}{properties}"));
+    for number in &RECORDS[1..] {
+        fixture.run_for_ms(200);
+        write(&mut fixture, *number);
+    }
+    fixture
+}
+
+fn restart_with(fixture: &mut Fixture, member: usize, properties: &str) {
+    fixture.stop_node(member);
+    fixture.cluster.configure(member, properties);
+    fixture.start_node(member);
+    fixture.run_for_secs(20);
+}
+
+/// Makes `member` the only replica, so that it leads.
+fn move_to(fixture: &mut Fixture, member: usize) {
+    fixture.reassign(TOPIC, &[broker_id(member).0]);
+    fixture.run_for_secs(20);
+}
+
+fn replaced_values(fixture: &mut Fixture, member: usize) -> String {
+    let id = broker_id(member).to_string();
+    let request = describe_configs_request((BROKER_RESOURCE, &id), Some(&[AGREED_RETENTION_KEY]));
+    let result = fixture.send_to(member, 4, &request).results.remove(0);
+    result.configs[0]
+        .value
+        .clone()
+        .expect("a value")
+        .to_string()
+}
+
+#[test]
+fn file_of_one_broker_deletes_no_records() {
+    let long_lag = format!("{COMPACT}log.cleaner.min.compaction.lag.ms=900000");
+    let old_compacted = format!("{long_lag}\nlog.retention.ms=1");
+    for (cluster, wrong, replaced) in [
+        ("", "log.retention.ms=1", "log.retention.ms=604800000"),
+        ("", "log.retention.bytes=1", "log.retention.bytes=-1"),
+        ("", COMPACT, "log.cleanup.policy="),
+        (
+            &old_compacted,
+            "log.cleanup.policy=delete",
+            "log.cleanup.policy=",
+        ),
+        (
+            &long_lag,
+            "log.cleaner.min.compaction.lag.ms=0",
+            "log.cleaner.min.compaction.lag.ms=900000",
+        ),
+    ] {
+        for setup in setups().filter(|it| it.has_elr) {
+            let fixture = &mut start(setup, cluster);
+            restart_with(fixture, 3, wrong);
+            move_to(fixture, 3);
+            assert_eq!(stored(fixture, 3), RECORDS, "{wrong}");
+            assert_eq!(replaced_values(fixture, 3), replaced);
+            assert_eq!(replaced_values(fixture, 2), "");
+        }
+    }
+}
+
+#[test]
+fn lower_limit_applies_once_all_registered_brokers_have_it() {
+    for setup in setups().filter(|it| it.has_elr) {
+        let fixture = &mut start(setup, "");
+        fixture.stop_node(3);
+        for member in 0..3 {
+            restart_with(fixture, member, "log.retention.ms=1");
+        }
+        assert_eq!(stored(fixture, 1), RECORDS);
+        fixture.cluster.configure(3, "log.retention.ms=1");
+        recover(fixture);
+        fixture.run_for_secs(20);
+        assert_eq!(REPLICAS.map(|it| stored(fixture, it).len()), [0; 3]);
+    }
+}
+
+#[test]
+fn cluster_wide_default_applies_although_a_broker_is_down() {
+    let fixture = &mut start(setups().next().expect("a setup"), "");
+    fixture.stop_node(3);
+    restart_with(fixture, 1, "log.retention.ms=1");
+    fixture.set_cluster_default("log.retention.ms", "1");
+    fixture.run_for_secs(20);
+    assert!(stored(fixture, 1).is_empty());
+    assert_eq!(replaced_values(fixture, 1), "");
+}
+
+#[test]
+fn higher_limit_of_one_broker_does_not_fill_the_other_disks() {
+    let fixture = &mut start(setups().next().expect("a setup"), "log.retention.ms=120000");
+    restart_with(fixture, 3, "log.retention.ms=-1");
+    fixture.run_for_secs(120);
+    assert!(stored(fixture, 1).is_empty());
+}
+
+#[test]
+fn first_broker_of_new_cluster_does_not_decide_alone() {
+    let fixture = &mut Fixture::new(Layout::Separate(3), FREQUENT_CLEANUP);
+    fixture.cluster.configure(1, COMPACT);
+    for member in 0..4 {
+        fixture.start_node(member);
+        fixture.run_for_secs(5);
+    }
+    fixture.create_assigned_topic(TOPIC, &[&[broker_id(1).0]], &[]);
+    for number in RECORDS {
+        write(fixture, number);
+        fixture.run_for_ms(200);
+    }
+    fixture.run_for_secs(20);
+    assert_eq!(stored(fixture, 1), RECORDS);
+    fixture.alter_config((TOPIC_RESOURCE, TOPIC), "cleanup.policy", "compact");
+    fixture.run_for_secs(20);
+    assert_eq!(stored(fixture, 1), [0, 1, 2]);
+}
