@@ -29,8 +29,8 @@ pub struct BrokerReport {
     pub clock_error_ms: i64,
     /// The path of one log of each topic that the metadata lacks.
     pub unknown_logs: Vec<String>,
-    /// The values of `log.cleanup.policy` and the `log.retention` limits. Empty if
-    /// `listener_problems` is an error.
+    /// The values of [`settings::RETENTION_DEFAULT_KEYS`] in all their units, and of
+    /// [`metadata::AGREED_RETENTION_KEY`]. Empty if `listener_problems` is an error.
     pub retention_settings: BTreeMap<String, String>,
     pub directories: Result<Vec<LogDirectoryState>, ClientError>,
     /// The brokers that are fenced according to this broker's metadata. Empty if it does not report
@@ -55,9 +55,11 @@ pub struct ElectionConditions {
 }
 
 /// The records of a broker that no reassignment moves.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub struct KeptRecords {
     pub set_aside: Vec<ReplicaProblem>,
+    /// The number of removed replicas whose leaders have not confirmed their records yet.
+    pub unconfirmed_logs: usize,
     /// The paths of the logs of topics that the metadata lacks.
     pub unknown_logs: Vec<String>,
 }
@@ -112,10 +114,15 @@ impl Cluster {
     ) -> Result<KeptRecords, ClientError> {
         let mut connection = self.connect_with_short_timeout(broker, None)?;
         let mut set_aside = connection.replica_problems(topics)?.unwrap_or_default();
+        let unconfirmed = set_aside
+            .iter()
+            .filter(|it| it.kind == "set_aside_unconfirmed");
+        let unconfirmed_logs = unconfirmed.count();
         set_aside.retain(|it| it.kind == "set_aside");
         let diagnostics = propagate_connection_error(connection.broker_diagnostics(broker.id))?;
         Ok(KeptRecords {
             set_aside,
+            unconfirmed_logs,
             unknown_logs: diagnostics.unwrap_or_default().unknown_logs,
         })
     }

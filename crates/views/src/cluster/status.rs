@@ -101,6 +101,8 @@ impl Findings {
         set_aside.retain(|it| match it.kind.as_str() {
             // A precaution can follow any crash, and expires by itself.
             "set_aside_precaution" | "set_aside_moved" => false,
+            // This follows every reassignment, and is reported as `set_aside` if it lasts.
+            "set_aside_unconfirmed" => false,
             // A partition that was never written has no log in a snapshot either.
             "set_aside_backup" => moved.contains(&it.partition),
             _ => true,

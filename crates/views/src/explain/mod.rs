@@ -138,7 +138,7 @@ fn collect_replica_state(
     let (log, problems) = match cluster.replica_problems(&broker.broker, &name.topic) {
         Ok(problems) => {
             let mut problems = problems.unwrap_or_default();
-            problems.retain(|problem| problem.partition == *name);
+            problems.retain(|it| it.partition == *name && it.kind != "set_aside_unconfirmed");
             let log = match problems.iter().any(|problem| problem.kind == "stalled") {
                 // Do not query a replica whose disk I/O is stuck, because that would block one of
                 // the broker's request threads.

@@ -87,7 +87,7 @@ impl Replicas {
         {
             return Err(ErrorCode::CorruptMessage);
         }
-        if has_remote_part && self.awaits_inventory(hosted, cx.now.instant) {
+        if has_remote_part && self.awaits_inventory(cx, hosted) {
             return Err(ErrorCode::OffsetNotAvailable);
         }
         Ok(())

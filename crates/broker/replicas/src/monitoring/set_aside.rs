@@ -30,7 +30,8 @@ impl Replicas {
         topic.partitions.iter().filter_map(|(&index, _)| {
             let hosted = self.partitions.get(topic.id, index)?;
             let state = hosted.lock_unless_stalled()?;
-            let description = match (state.ignored_log_start, state.log.differences().next()) {
+            let ignored_start = state.replica.follower().and(state.ignored_log_start);
+            let description = match (ignored_start, state.log.differences().next()) {
                 (Some(start), _) => {
                     format!("it has records below offset {start} that the leader lacks")
                 }
@@ -107,7 +108,12 @@ impl Replicas {
             false if self.removed_logs.is_overdue(&stray.path) => {
                 " until the leader confirms them: see that broker's warnings"
             }
-            false if stray.removal.is_some_and(|it| !it.is_pinned) => return None,
+            false if stray.removal.is_some_and(|it| !it.is_pinned) => {
+                return Some(format!(
+                    "{index} set_aside_unconfirmed its former log is kept in {path} until the \
+                     leader confirms that it has the records"
+                ));
+            }
             false => "",
         };
         Some(format!(

@@ -4,6 +4,7 @@
 //! A missing or shortened object is reported. Missing entries are [added again](super::adoption).
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::time::Duration;
 
 use remote_format::layout::{ObjectKind, object_key, partition_directory};
@@ -15,6 +16,7 @@ use super::maintenance::TieredReplica;
 use super::status::{RemoteSummary, TierProblem};
 use crate::Replicas;
 use crate::partitions::HostedPartition;
+use crate::runtime::context::Context;
 
 /// The number of task intervals between comparisons while one fails or finds a problem.
 const RETRY_INTERVALS: u32 = 10;
@@ -35,19 +37,28 @@ pub(super) enum RemovalInventory {
 impl Replicas {
     /// Returns whether a leader must compare the store with the catalogue before it confirms a
     /// removal, and requests that.
-    pub(crate) fn awaits_inventory(&self, hosted: &HostedPartition, now: Instant) -> bool {
-        self.shared.config.tiering.enabled
-            && self
-                .tiering
-                .with_partition(hosted, |it| match it.removal_inventory {
-                    RemovalInventory::ValidUntil(end) if now < end => false,
-                    RemovalInventory::Requested => true,
-                    RemovalInventory::None | RemovalInventory::ValidUntil(_) => {
-                        (it.removal_inventory, it.next_inventory) =
-                            (RemovalInventory::Requested, now);
-                        true
-                    }
-                })
+    pub(crate) fn awaits_inventory(
+        &self,
+        cx: &mut Context<'_>,
+        hosted: &Arc<HostedPartition>,
+    ) -> bool {
+        if !self.shared.config.tiering.enabled {
+            return false;
+        }
+        let now = cx.now.instant;
+        let (is_valid, is_new) =
+            (self.tiering).with_partition(hosted, |it| match it.removal_inventory {
+                RemovalInventory::ValidUntil(end) if now < end => (true, false),
+                RemovalInventory::Requested => (false, false),
+                RemovalInventory::None | RemovalInventory::ValidUntil(_) => {
+                    (it.removal_inventory, it.next_inventory) = (RemovalInventory::Requested, now);
+                    (false, true)
+                }
+            });
+        if is_new {
+            self.start_tier_maintenance(cx, hosted);
+        }
+        !is_valid
     }
 }
 

@@ -18,7 +18,7 @@ use views::cluster::balancer::{
 
 use self::preview::{Preview, Scope};
 use self::wait::Goal;
-use super::kept_records::warn_about_kept_records;
+use super::kept_records::{wait_for_confirmations, warn_about_kept_records};
 use crate::cli::arguments::{BalanceCommand, Confirmation, DrainCommand};
 use crate::cli::confirm::{self, Prompt};
 use crate::cli::failure::{FAILED, REJECTED};
@@ -145,6 +145,7 @@ pub(super) fn drain(
     apply_change(cluster, ConfigChange::Append(key, broker.to_string()))?;
     let text = if command.wait {
         let drains = wait::wait_for(Goal::Drain(broker), cluster)?.drains;
+        wait_for_confirmations(cluster, broker);
         let drain = drains.iter().find(|it| it.broker == broker);
         describe_empty_broker(drain.expect("the wait ends when the status lists the drain"))
     } else {

@@ -297,10 +297,28 @@ fn removed_replica_keeps_its_log_until_leader_can_list_store() {
     };
     set_store_availability(fixture, StoreAvailability::Down);
     fixture.reassign(TOPIC, &[3]);
-    fixture.run_for_secs(140);
+    fixture.run_for_secs(20);
+    assert!(fixture.strays_report(1, TOPIC).contains("unconfirmed"));
+    fixture.run_for_secs(120);
     assert!(fixture.strays_report(1, TOPIC).contains("until the leader"));
     set_store_availability(fixture, StoreAvailability::Up);
     fixture.wait_until("the deletion", |it| !has_stray(it));
+}
+
+#[test]
+fn confirmation_of_removal_does_not_wait_for_the_task_interval() {
+    let fixture = &mut start_with_replicas(Store::Kraft, 2, true);
+    fixture.stop_node(2);
+    (fixture.cluster).configure(2, "remote.log.manager.task.interval.ms=600000");
+    fixture.start_node(2);
+    fixture.run_for_secs(20);
+    fixture.stop_node(1);
+    fixture.start_node(1);
+    fixture.run_for_secs(20);
+    fixture.reassign(TOPIC, &[3]);
+    fixture.run_for_secs(10);
+    let files = fixture.disk(1).files_below("/data".as_ref());
+    assert!(!files.iter().any(|path| path.contains("-stray/")));
 }
 
 #[test]
