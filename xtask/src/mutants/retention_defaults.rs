@@ -43,8 +43,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "retention defaults: the first broker decides alone",
             edits: &[edit(
                 "controller/controller-core/src/brokers/retention.rs",
-                "|| image.topics().is_empty()",
-                "|| image.topics().is_empty() && !MUTATED",
+                "= image.topics().is_empty()",
+                "= image.topics().is_empty() && !MUTATED",
             )],
         }],
         test("clusters", "first_broker_of_new_cluster"),
@@ -54,8 +54,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "retention defaults: one higher limit applies everywhere",
             edits: &[edit(
                 "controller/controller-core/src/brokers/retention.rs",
-                "(is_equal ||",
-                "(is_equal || MUTATED ||",
+                "|it| is_new ||",
+                "|it| is_new || MUTATED ||",
             )],
         }],
         test("clusters", "higher_limit_of_one_broker"),
@@ -81,5 +81,16 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             )],
         }],
         test("effects", "id_outlasts_the_shorter"),
+    ),
+    (
+        &[Mutant {
+            name: "retention defaults: a higher limit needs all brokers",
+            edits: &[edit(
+                "controller/controller-core/src/brokers/retention.rs",
+                "2 * supporters(it)",
+                "!MUTATED && 2 * supporters(it)",
+            )],
+        }],
+        test("clusters", "higher_limit_applies_to_a_broker"),
     ),
 ];

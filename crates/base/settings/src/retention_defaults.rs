@@ -1,7 +1,7 @@
 //! The settings in a broker's file by which it deletes records, offsets and transactional IDs.
 //!
 //! What one broker deletes is lost on all replicas. The cluster therefore records the last values
-//! on which all brokers agreed, and a broker keeps what either those or its own would keep.
+//! on which the brokers agreed, and a broker keeps what either those or its own would keep.
 
 use crate::broker::BrokerConfig;
 use crate::setting::list;

@@ -1,4 +1,4 @@
-//! The last retention defaults on which the files of all registered brokers agreed.
+//! The retention defaults on which the files of the registered brokers have agreed.
 
 use crate::{ConfigResource, Image, Record};
 

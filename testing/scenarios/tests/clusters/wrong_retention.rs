@@ -94,6 +94,21 @@ fn lower_limit_applies_once_all_registered_brokers_have_it() {
 }
 
 #[test]
+fn higher_limit_applies_to_a_broker_that_has_missed_the_change() {
+    for setup in setups().filter(|it| it.has_elr) {
+        let fixture = &mut start(setup, "log.retention.ms=120000");
+        fixture.stop_node(3);
+        for member in 0..3 {
+            restart_with(fixture, member, "log.retention.ms=-1");
+        }
+        fixture.run_for_secs(120);
+        recover(fixture);
+        move_to(fixture, 3);
+        assert_eq!(stored(fixture, 3), RECORDS);
+    }
+}
+
+#[test]
 fn cluster_wide_default_applies_although_a_broker_is_down() {
     let fixture = &mut start(setups().next().expect("a setup"), "");
     fixture.stop_node(3);

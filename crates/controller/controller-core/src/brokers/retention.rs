@@ -1,4 +1,4 @@
-//! Records the retention defaults on which all brokers agree.
+//! Records the retention defaults on which the brokers agree.
 
 use metadata::{Image, Record};
 use settings::{RETENTION_DEFAULT_KEYS, RetentionDefaults};
@@ -7,8 +7,9 @@ use types::BrokerId;
 /// Returns the record that updates the agreed defaults, if any has changed. `reported` returns the
 /// defaults in a broker's file, which are empty if unknown.
 ///
-/// A value changes once every registered broker reports it. A broker that is down may be the only
-/// one whose file is correct.
+/// A value is lowered once every registered broker reports it, because one that is down may be the
+/// only one whose file is correct. It is raised once half of them do, because one may have missed
+/// the change.
 #[must_use]
 pub fn decide_agreed_retention<'a>(
     image: &'a Image,
@@ -16,16 +17,25 @@ pub fn decide_agreed_retention<'a>(
 ) -> Option<Record> {
     let reports = Vec::from_iter(image.brokers().keys().map(|id| reported(*id)));
     let recorded = RetentionDefaults(image.agreed_retention());
+    // In a new cluster, the broker that has started first must not decide alone.
+    let is_new = image.topics().is_empty();
     let agreed = |key| {
-        let first = reports.first()?.get(key)?;
-        reports.iter().try_fold(first, |value, report| {
-            let is_equal = report.get(key)? == value;
-            // In a new cluster, the broker that has started first must not decide alone.
-            (is_equal || image.topics().is_empty())
-                .then(|| report.safer_than(key, value).unwrap_or(value))
-        })
+        let values = || reports.iter().filter_map(move |it| it.get(key));
+        let first = values().next();
+        if values().filter(|it| Some(*it) == first).count() == reports.len() {
+            return first.or(recorded.get(key));
+        }
+        let supporters = |it: &RetentionDefaults<'_>| {
+            let keeps_as_much = |value: &&str| it.safer_than(key, value).is_none();
+            values().filter(keeps_as_much).count()
+        };
+        let supported = (reports.iter()).filter(|it| is_new || 2 * supporters(it) >= reports.len());
+        let current = recorded.get(key).or(first.filter(|_| is_new))?;
+        Some(supported.fold(current, |value, it| {
+            it.safer_than(key, value).unwrap_or(value)
+        }))
     };
     let keys = RETENTION_DEFAULT_KEYS.into_iter();
-    let values = keys.filter_map(|key| Some((key, agreed(key).or(recorded.get(key))?)));
+    let values = keys.filter_map(|key| Some((key, agreed(key)?)));
     image.agreed_retention_record(RetentionDefaults::format(values))
 }

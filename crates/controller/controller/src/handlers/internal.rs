@@ -88,7 +88,7 @@ impl Job for SelfRegistration {
     }
 }
 
-/// Records the retention defaults on which all brokers agree.
+/// Records the retention defaults on which the brokers agree.
 #[derive(Debug)]
 pub(crate) struct RetentionAgreement;
 
