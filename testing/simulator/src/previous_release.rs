@@ -10,6 +10,7 @@ use environment::{ConnectionInfo, Event, Node, Output, Reply, RequestId};
 use protocol::messages::api_versions::ApiVersionsRequest;
 use protocol::messages::broker_heartbeat::BrokerHeartbeatRequest;
 use protocol::messages::broker_registration::BrokerRegistrationRequest;
+use protocol::messages::offset_for_leader_epoch::OffsetForLeaderEpochRequest;
 use protocol::{
     ApiKey, Request, decode_request_header, decode_response, encode_request, encode_response,
 };
@@ -91,6 +92,14 @@ fn strip_heartbeat(request: &mut BrokerHeartbeatRequest) {
     (request.has_stored_run, request.run_progress) = (false, -1);
 }
 
+/// Removes the tagged fields with which a replica asks for the state and the sizes of a log.
+fn strip_log_check(request: &mut OffsetForLeaderEpochRequest) {
+    request.requires_intact_log = false;
+    for partition in request.topics.iter_mut().flat_map(|it| &mut it.partitions) {
+        partition.end_offset = -1;
+    }
+}
+
 fn rewrite_request<R: Request>(frame: Bytes, change: impl Fn(&mut R)) -> Bytes {
     let (header, mut body) = decode_request_header(frame).expect("a valid header");
     let mut request = R::decode(&mut body, header.api_version).expect("a valid request");
@@ -131,6 +140,9 @@ impl Node for PreviousReleaseNode {
             }
             if header.api_key == ApiKey::BrokerHeartbeat.code() {
                 request = rewrite_request(request, strip_heartbeat);
+            }
+            if header.api_key == ApiKey::OffsetForLeaderEpoch.code() {
+                request = rewrite_request(request, strip_log_check);
             }
             if header.api_key == ApiKey::BrokerRegistration.code() {
                 request = rewrite_request(request, |it| self.strip_registration(it));

@@ -298,7 +298,7 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         &[Mutant {
             name: "imported logs: a copy does not learn of former compaction",
             edits: &[edit(
-                "broker/replicas/src/partitions/follow.rs",
+                "broker/replicas/src/partitions/completeness.rs",
                 "if fetched.was_compacted",
                 "if !MUTATED && fetched.was_compacted",
             )],
@@ -436,5 +436,49 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             )],
         }],
         test("effects", "confirmation_of_removal_does_not"),
+    ),
+    (
+        &[Mutant {
+            name: "imported logs: one equal leader ends the comparisons",
+            edits: &[edit(
+                "storage/partition-log/src/leader_comparison.rs",
+                "(!is_finished)",
+                "(!(is_finished || MUTATED && differences.values().any(Option::is_none)))",
+            )],
+        }],
+        test("clusters", "gap_of_its_first_leader"),
+    ),
+    (
+        &[Mutant {
+            name: "imported logs: the copy of a gap is not compared",
+            edits: &[edit(
+                "broker/replicas/src/partitions/completeness.rs",
+                "else if !self.log.topic_was_compacted()",
+                "else if !MUTATED && !self.log.topic_was_compacted()",
+            )],
+        }],
+        test("clusters", "gap_of_its_first_leader"),
+    ),
+    (
+        &[Mutant {
+            name: "imported logs: a leader without sizes confirms a removal",
+            edits: &[edit(
+                "broker/replicas/src/partitions/removal.rs",
+                "!self.lacks_sizes(&log, result)",
+                "(MUTATED || !self.lacks_sizes(&log, result))",
+            )],
+        }],
+        test("clusters", "until_a_leader_returns_sizes"),
+    ),
+    (
+        &[Mutant {
+            name: "imported logs: a follower ignores a purge",
+            edits: &[edit(
+                "broker/replicas/src/partitions/follow.rs",
+                "if fetched.was_start_advanced",
+                "if !MUTATED && fetched.was_start_advanced",
+            )],
+        }],
+        test("clusters", "has_missed_a_purge"),
     ),
 ];

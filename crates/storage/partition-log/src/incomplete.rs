@@ -196,7 +196,7 @@ impl PartitionLog {
     /// Records that the log start offset was advanced deliberately. Logs that were never compacted
     /// need no marker. Disk-full errors are ignored, because they must not block a deletion that
     /// frees space.
-    pub(crate) fn record_start_advanced(&mut self) -> Result<(), LogError> {
+    pub fn record_start_advanced(&mut self) -> Result<(), LogError> {
         if self.exists && !self.was_start_advanced && self.may_have_gaps() {
             self.was_start_advanced = allow_shortage(self.create_start_marker())?.is_some();
         }

@@ -3,8 +3,8 @@
 //! A follower of Kafka copies a lost segment as a gap inside a segment. Only a scan of the whole
 //! log could find that gap, but the sizes of two replicas reveal it.
 //!
-//! A file exists while the log must be compared, and lists the leaders whose logs have differed. It
-//! is not flushed.
+//! One leader may have the same gap, so the log is compared with each replica when that leads. A
+//! file lists the results until all of them are equal. It is not flushed.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -25,14 +25,14 @@ pub enum SizeDifference {
     Smaller,
 }
 
-pub(crate) type Differences = BTreeMap<BrokerId, SizeDifference>;
+/// The result for each leader, which is `None` if its log had the same size.
+pub(crate) type Differences = BTreeMap<BrokerId, Option<SizeDifference>>;
 
-impl SizeDifference {
-    fn name(self) -> &'static str {
-        match self {
-            Self::Larger => "larger",
-            Self::Smaller => "smaller",
-        }
+fn name_of(result: Option<SizeDifference>) -> &'static str {
+    match result {
+        Some(SizeDifference::Larger) => "larger",
+        Some(SizeDifference::Smaller) => "smaller",
+        None => "equal",
     }
 }
 
@@ -40,10 +40,15 @@ impl SizeDifference {
 pub(crate) fn read_differences(disk: &dyn Disk, directory: &Path) -> Result<Differences, LogError> {
     let parse = |line: &str| {
         let (id, name) = line.split_once(' ')?;
-        let mut all = [SizeDifference::Larger, SizeDifference::Smaller].into_iter();
+        let mut all = [
+            Some(SizeDifference::Larger),
+            Some(SizeDifference::Smaller),
+            None,
+        ]
+        .into_iter();
         Some((
             BrokerId(id.parse().ok()?),
-            all.find(|it| it.name() == name)?,
+            all.find(|it| name_of(*it) == name)?,
         ))
     };
     let content = read_if_present(disk, &directory.join(COMPARISON_FILE))?.unwrap_or_default();
@@ -61,7 +66,7 @@ pub(crate) fn write_differences(
     let text = String::from_iter(
         differences
             .iter()
-            .map(|(id, it)| format!("{id} {}\n", it.name())),
+            .map(|(id, it)| format!("{id} {}\n", name_of(*it))),
     );
     let path = directory.join(COMPARISON_FILE);
     let file = disk.open(&path, OpenMode::Truncate);
@@ -70,16 +75,17 @@ pub(crate) fn write_differences(
 }
 
 impl PartitionLog {
-    /// Returns whether the size of this log must be compared with its leader's.
+    /// Returns whether the size of this log must be compared with that of `leader`.
     #[must_use]
-    pub fn needs_comparison(&self) -> bool {
-        self.differences.is_some() && !self.config.compacted
+    pub fn needs_comparison(&self, leader: BrokerId) -> bool {
+        (self.differences.as_ref()).is_some_and(|it| it.get(&leader) != Some(&None))
+            && !self.config.compacted
     }
 
     /// Returns how this log differed from the replicas that have led it.
     pub fn differences(&self) -> impl Iterator<Item = (BrokerId, SizeDifference)> {
-        let differences = self.differences.iter().flatten().map(|(id, it)| (*id, *it));
-        differences.filter(|_| !self.config.compacted)
+        let results = self.differences.iter().flatten();
+        (results.filter_map(|(id, it)| Some((*id, (*it)?)))).filter(|_| !self.config.compacted)
     }
 
     /// Records the result of a comparison with `leader`.
@@ -89,33 +95,45 @@ impl PartitionLog {
         difference: Option<SizeDifference>,
     ) -> Result<(), LogError> {
         let mut differences = self.differences.clone().unwrap_or_default();
-        differences.remove(&leader);
-        differences.extend(difference.map(|it| (leader, it)));
-        self.set_differences((!differences.is_empty()).then_some(differences))
+        differences.insert(leader, difference);
+        self.set_differences(Some(differences))
     }
 
-    /// Forgets the differences from the brokers that are not among `assigned`. Their successors may
-    /// have copied them, so the log must still be compared.
-    pub fn forget_removed_replicas(&mut self, assigned: &[BrokerId]) -> Result<(), LogError> {
-        let mut differences = self.differences.clone();
-        if let Some(differences) = &mut differences {
-            differences.retain(|id, _| assigned.contains(id));
-        }
-        self.set_differences(differences)
-    }
-
-    /// Ends the comparisons if one has found a difference.
-    pub fn accept_differences(&mut self) -> Result<(), LogError> {
-        if self.differences().next().is_none() {
+    /// Forgets the results of removed replicas, and ends the comparisons if all other `assigned`
+    /// ones are equal. `local` is this broker.
+    pub fn update_compared_replicas(
+        &mut self,
+        local: BrokerId,
+        assigned: &[BrokerId],
+    ) -> Result<(), LogError> {
+        let Some(mut differences) = self.differences.clone() else {
             return Ok(());
-        }
-        self.set_differences(None)
+        };
+        differences.retain(|id, _| assigned.contains(id));
+        let mut others = assigned.iter().filter(|it| **it != local);
+        let is_finished = others.all(|id| differences.get(id) == Some(&None));
+        self.set_differences((!is_finished).then_some(differences))
+    }
+
+    /// Ends the comparisons, unless none has been made yet.
+    pub fn accept_differences(&mut self) -> Result<(), LogError> {
+        self.set_differences(self.differences.clone().filter(Differences::is_empty))
+    }
+
+    /// Starts the comparisons again, because this log may have got or lost a gap.
+    pub fn request_comparison(&mut self) -> Result<(), LogError> {
+        self.set_differences(Some(self.found_differences()))
     }
 
     /// Ends the comparisons unless one has found a difference.
     pub(crate) fn cancel_comparison(&mut self) -> Result<(), LogError> {
-        let differing = self.differences.clone().filter(|it| !it.is_empty());
-        self.set_differences(differing)
+        self.set_differences(Some(self.found_differences()).filter(|it| !it.is_empty()))
+    }
+
+    fn found_differences(&self) -> Differences {
+        let mut differences = self.differences.clone().unwrap_or_default();
+        differences.retain(|_, it| it.is_some());
+        differences
     }
 
     /// Reads the file of a log that is being opened.
@@ -140,7 +158,7 @@ impl PartitionLog {
         let has_new_files = listed.first_grown.is_some() || !listed.displaced_successors.is_empty();
         let can_differ = has_other_replicas && self.size_bytes() > 0 && !self.topic_was_compacted();
         match can_differ && (self.may_have_imported_gaps(listing) || has_new_files) {
-            true => self.set_differences(Some(self.differences.clone().unwrap_or_default())),
+            true => self.request_comparison(),
             false => Ok(()),
         }
     }

@@ -211,6 +211,40 @@ fn comparison_survives_restarts_and_elections() {
 }
 
 #[test]
+fn replica_with_the_gap_of_its_first_leader_is_compared_with_the_next() {
+    // In the second case, broker 3 copies the gap from the first leader.
+    for (replicas, leader, complete) in [(&[1, 2, 3][..], 2, 1), (&[1, 2], 1, 2)] {
+        let fixture = &mut write_segments(replicas);
+        leave_to_kafka(fixture, [&[]; 3]);
+        for id in replicas.iter().filter(|it| **it != complete) {
+            fixture.leave_gap_inside_segment(*id as usize - 1, TOPIC, &[0, 2], 3);
+        }
+        start_members(fixture, &[0, 1, 2]);
+        assert_eq!(fixture.partition(TOPIC, 0).leader.0, leader);
+        for replicas in [&[1, 2, 3][..], &[complete, 3]] {
+            fixture.reassign(TOPIC, replicas);
+            fixture.run_for_secs(40);
+        }
+        let report = fixture.strays_report(2, TOPIC);
+        assert!(report.contains("it lacks records"), "{replicas:?}");
+    }
+}
+
+#[test]
+fn imported_log_outlasts_its_removal_until_a_leader_returns_sizes() {
+    let fixture = &mut write_segments(&[1, 2]);
+    leave_to_kafka(fixture, [&[]; 3]);
+    fixture.cluster.set_previous_release(0, true);
+    start_members(fixture, &[0, 1, 2]);
+    fixture.reassign(TOPIC, &[1]);
+    fixture.run_for_secs(150);
+    assert!(fixture.strays_report(1, TOPIC).contains("or upgrade it"));
+    fixture.cluster.set_previous_release(0, false);
+    restart_with(fixture, 0, "");
+    assert!(!has_stray(fixture, 1));
+}
+
+#[test]
 fn smaller_log_is_kept_if_it_has_the_records_of_another_gap() {
     let fixture = &mut write_segments(&[1, 2]);
     ["f", "g"]

@@ -106,7 +106,7 @@ impl Replicas {
                  reassign`"
             }
             false if self.removed_logs.is_overdue(&stray.path) => {
-                " until the leader confirms them: see that broker's warnings"
+                " until the leader confirms them: see that broker's warnings, or upgrade it"
             }
             false if stray.removal.is_some_and(|it| !it.is_pinned) => {
                 return Some(format!(

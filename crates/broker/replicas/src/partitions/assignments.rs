@@ -224,10 +224,10 @@ impl Replicas {
         state.is_rewound &= state.replica.leader().is_none();
         state.is_rewound |= after.awaits_branch_of_rewind();
         let has_skipped_gaps = !state.log.skipped_gaps().is_empty();
-        let needs_comparison = state.log.needs_comparison();
-        let forgotten = state.log.forget_removed_replicas(&after.replicas);
+        let updated = (state.log).update_compared_replicas(self.shared.id, &after.replicas);
+        let needs_comparison = state.log.needs_comparison(after.leader);
         drop(state);
-        if let Err(error) = forgotten {
+        if let Err(error) = updated {
             cx.effects.note_disk_failure(&hosted, &error);
         }
         if needs_comparison {

@@ -87,6 +87,22 @@ impl PartitionState {
         Ok(self.completeness != Completeness::Differs(CopyReason::MissedDeletions))
     }
 
+    /// Records what explains the gaps in the batches that were appended at `from`. Without
+    /// compaction, Kafka has copied a loss, and other replicas may have its records.
+    pub(super) fn explain_gaps(
+        &mut self,
+        from: Offset,
+        fetched: &FetchedData,
+    ) -> Result<(), LogError> {
+        if fetched.was_compacted {
+            self.log.record_compaction()
+        } else if !self.log.topic_was_compacted() && has_compaction_gaps(from, &fetched.batches) {
+            self.log.request_comparison()
+        } else {
+            Ok(())
+        }
+    }
+
     /// Returns whether tombstones that follow the log's last record may have expired.
     fn is_stale(&mut self, now: Now) -> Result<bool, LogError> {
         let retention_ms = self.settings.topic.delete_retention_ms;

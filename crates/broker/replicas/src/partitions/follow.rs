@@ -68,6 +68,8 @@ pub(crate) struct FetchedData {
     pub(crate) follows_skipped_gap: bool,
     /// See [`super::ReadOutcome::was_compacted`].
     pub(crate) was_compacted: bool,
+    /// See [`super::ReadOutcome::was_start_advanced`].
+    pub(crate) was_start_advanced: bool,
 }
 
 impl FetchedData {
@@ -335,6 +337,9 @@ impl PartitionState {
         brokers: &dyn BrokerView,
         replica_effects: &mut ReplicaEffects,
     ) -> Result<ActionResult, LogError> {
+        if fetched.was_start_advanced {
+            self.log.record_start_advanced()?;
+        }
         let first_offset = fetched
             .batches
             .first()
@@ -368,7 +373,7 @@ impl PartitionState {
         if !self.may_append(now, fetched)? {
             return Ok(ActionResult::Retry);
         }
-        let start_before = self.log.log_start_offset();
+        let (start_before, end_before) = (self.log.log_start_offset(), self.log.log_end_offset());
         let batches = fetched.batches_to_append()?;
         let appended = (fetched.skipped_gap_end())
             .map_or(Ok(()), |end| self.log.copy_skipped_gap(end))
@@ -386,9 +391,7 @@ impl PartitionState {
             Err(error @ LogError::DiskFull { .. }) => Some(error),
             appended => appended.map(|()| None)?,
         };
-        if fetched.was_compacted {
-            self.log.record_compaction()?;
-        }
+        self.explain_gaps(fetched.skipped_gap_end().unwrap_or(end_before), fetched)?;
         self.release_previous_segments(now, fetched, elections.last_unclean)?;
         let log_start = self.compare_with_leader(fetched)?;
         replica_effects.high_watermark = self

@@ -76,6 +76,9 @@ pub struct ReadOutcome {
     pub follows_skipped_gap: bool,
     /// Whether the topic is no longer compacted, but was. Only followers get this.
     pub was_compacted: bool,
+    /// Whether the oldest records of a compact-only topic were deleted deliberately. Only followers
+    /// get this.
+    pub was_start_advanced: bool,
 }
 
 /// The part of a [`ReadOutcome`] that comes from the log.
@@ -240,6 +243,9 @@ impl PartitionState {
             was_compacted: is_follower
                 && self.log.topic_was_compacted()
                 && !self.log.config().compacted,
+            was_start_advanced: is_follower
+                && self.log.config().only_compacted
+                && self.log.was_start_advanced(),
             ..self.build_outcome(read.records, None, read.aborted)
         })
     }
@@ -355,6 +361,7 @@ impl PartitionState {
             leads_minimum_isr: self.replica.leads_minimum_isr(),
             follows_skipped_gap: false,
             was_compacted: false,
+            was_start_advanced: false,
         }
     }
 

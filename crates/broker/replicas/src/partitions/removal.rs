@@ -249,7 +249,9 @@ impl Replicas {
             if let Some(result) = result.filter(|it| it.error_code == ErrorCode::None.code()) {
                 if self.is_larger(&log, leader, result) {
                     log.is_needed = true;
-                } else if self.dispose_of(&log, self.choose_disposal(&image, &log, result)) {
+                } else if !self.lacks_sizes(&log, result)
+                    && self.dispose_of(&log, self.choose_disposal(&image, &log, result))
+                {
                     continue;
                 }
             }
@@ -345,6 +347,17 @@ impl Replicas {
             it.may_exceed_leader(&log.path, leader_id, &sizes, is_complete)
                 .unwrap_or(true)
         })
+    }
+
+    /// Returns whether `log` may have other gaps than a leader that returns no sizes, as Kafka and
+    /// earlier releases do (blocking).
+    fn lacks_sizes(&self, log: &RemovedLog, leader: &EpochEndOffset) -> bool {
+        leader.sizes.is_empty()
+            && leader.leader_epoch == log.removal.end.epoch.0
+            && Offset(leader.log_start_offset) < log.removal.end.end_offset
+            && !log.removal.was_compacted
+            && (self.online_directory(log.directory))
+                .is_some_and(|it| it.awaits_comparison(&log.path))
     }
 
     /// Ends the wait for the logs of a deleted topic.

@@ -99,7 +99,7 @@ impl Replicas {
 impl Comparison {
     fn begin(hosted: Arc<HostedPartition>, leader: BrokerId) -> Option<Self> {
         let mut state = hosted.lock();
-        if !state.log.needs_comparison() {
+        if !state.log.needs_comparison(leader) {
             return None;
         }
         let end = state.replica.offsets().high_watermark;
@@ -126,7 +126,7 @@ impl Comparison {
         };
         let log = &mut self.hosted.lock().log;
         // Kafka and earlier releases return no sizes, and nor does a leader that was compacted.
-        if leader.sizes.is_empty() || !log.needs_comparison() {
+        if leader.sizes.is_empty() || !log.needs_comparison(self.leader) {
             return Ok(false);
         }
         if log.log_end_offset() < self.end {

@@ -563,6 +563,8 @@ pub mod response {
         pub follows_skipped_gap: bool,
         /// `WasCompacted`, bool, versions 12+, tag 18520, ignorable.
         pub was_compacted: bool,
+        /// `WasStartAdvanced`, bool, versions 12+, tag 18521, ignorable.
+        pub was_start_advanced: bool,
         /// `AbortedTransactions`, array of AbortedTransaction, versions 4+, nullable 4+, ignorable.
         pub aborted_transactions: Option<Vec<AbortedTransaction>>,
         /// `PreferredReadReplica`, int32, versions 11+, default -1.
@@ -584,6 +586,7 @@ pub mod response {
                 snapshot_id: Default::default(),
                 follows_skipped_gap: false,
                 was_compacted: false,
+                was_start_advanced: false,
                 aborted_transactions: Some(Default::default()),
                 preferred_read_replica: -1,
                 records: None,
@@ -624,6 +627,10 @@ pub mod response {
                                 reader.bool("PartitionData.FollowsSkippedGap")?
                         }
                         18520 => value.was_compacted = reader.bool("PartitionData.WasCompacted")?,
+                        18521 => {
+                            value.was_start_advanced =
+                                reader.bool("PartitionData.WasStartAdvanced")?
+                        }
                         _ => tags.skip(reader)?,
                     }
                 }
@@ -686,6 +693,11 @@ pub mod response {
                 if self.was_compacted {
                     let start = writer.begin_tag(&count, 18520);
                     writer.bool(self.was_compacted);
+                    writer.end_tag(start);
+                }
+                if self.was_start_advanced {
+                    let start = writer.begin_tag(&count, 18521);
+                    writer.bool(self.was_start_advanced);
                     writer.end_tag(start);
                 }
             }

@@ -11,7 +11,7 @@ use crate::directory::DirectoryHandle;
 use crate::error::{IoContext as _, LogError};
 use crate::index::{Index, OffsetEntry};
 use crate::leader_comparison::{SizeDifference, read_differences, write_differences};
-use crate::names::{FileKind, file_path};
+use crate::names::{COMPARISON_FILE, FileKind, file_path};
 use crate::scan::HeaderScan;
 
 impl DirectoryHandle {
@@ -31,13 +31,21 @@ impl DirectoryHandle {
         };
         let disk = self.disk();
         let mut differences = read_differences(disk, path)?;
-        let was_larger = differences.values().any(|it| *it == SizeDifference::Larger);
+        let was_larger = differences
+            .values()
+            .any(|it| *it == Some(SizeDifference::Larger));
         let is_larger = !sizes.is_empty() && stray.is_larger(disk, sizes)?;
         if is_larger && !was_larger {
-            differences.insert(leader, SizeDifference::Larger);
+            differences.insert(leader, Some(SizeDifference::Larger));
             write_differences(disk, path, &differences)?;
         }
         Ok(is_larger || was_larger && !is_complete)
+    }
+
+    /// Returns whether the removed log at `path` was still being compared with its leaders'.
+    #[must_use]
+    pub fn awaits_comparison(&self, path: &Path) -> bool {
+        self.disk().exists(&path.join(COMPARISON_FILE))
     }
 }
 
