@@ -109,6 +109,21 @@ fn higher_limit_applies_to_a_broker_that_has_missed_the_change() {
 }
 
 #[test]
+fn first_value_is_recorded_although_the_files_differ_at_the_upgrade() {
+    let fixture = &mut Fixture::new(Layout::Separate(3), FREQUENT_CLEANUP);
+    fixture.cluster.set_previous_release(0, true);
+    fixture.start();
+    fixture.create_assigned_topic(TOPIC, &[&[broker_id(1).0]], &[]);
+    RECORDS.into_iter().for_each(|it| write(fixture, it));
+    assert_eq!(fixture.image().agreed_retention(), "");
+    restart_with(fixture, 3, "log.retention.ms=1");
+    fixture.cluster.set_previous_release(0, false);
+    restart_with(fixture, 0, "");
+    move_to(fixture, 3);
+    assert_eq!(stored(fixture, 3), RECORDS);
+}
+
+#[test]
 fn cluster_wide_default_applies_although_a_broker_is_down() {
     let fixture = &mut start(setups().next().expect("a setup"), "");
     fixture.stop_node(3);

@@ -30,10 +30,10 @@ pub fn decide_agreed_retention<'a>(
             values().filter(keeps_as_much).count()
         };
         let supported = (reports.iter()).filter(|it| is_new || 2 * supporters(it) >= reports.len());
-        let current = recorded.get(key).or(first.filter(|_| is_new))?;
-        Some(supported.fold(current, |value, it| {
-            it.safer_than(key, value).unwrap_or(value)
-        }))
+        supported.fold(recorded.get(key), |value, it| match value {
+            Some(value) => it.safer_than(key, value).or(Some(value)),
+            None => it.get(key),
+        })
     };
     let keys = RETENTION_DEFAULT_KEYS.into_iter();
     let values = keys.filter_map(|key| Some((key, agreed(key)?)));
