@@ -85,10 +85,11 @@ impl PreviousReleaseNode {
     }
 }
 
-/// Removes the tagged fields of a heartbeat that report rewinds and runs.
+/// Removes the tagged fields of a heartbeat that report rewinds, runs and retention defaults.
 fn strip_heartbeat(request: &mut BrokerHeartbeatRequest) {
     request.rewound_logs.clear();
     request.branches.clear();
+    request.retention_defaults = Text::default();
     (request.has_stored_run, request.run_progress) = (false, -1);
 }
 

@@ -107,7 +107,7 @@ const REMOVAL_FIELDS: &str = "      EndOffset int64 4+ tag=18519@4+ default=-1 i
 
 const GAP_FIELDS: &str = "      FollowsSkippedGap bool 12+ tag=18519@12+ ignorable
       WasCompacted bool 12+ tag=18520@12+ ignorable
-      WasStartAdvanced bool 12+ tag=18521@12+ ignorable
+      StartsAfterPurge bool 12+ tag=18521@12+ ignorable
 ";
 
 const EPOCH_END_FIELDS: &str = "      LogStartOffset int64 4+ tag=18519@4+ ignorable

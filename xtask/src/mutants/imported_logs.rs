@@ -474,9 +474,9 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         &[Mutant {
             name: "imported logs: a follower ignores a purge",
             edits: &[edit(
-                "broker/replicas/src/partitions/follow.rs",
-                "if fetched.was_start_advanced",
-                "if !MUTATED && fetched.was_start_advanced",
+                "broker/replicas/src/partitions/completeness.rs",
+                "fetched.starts_after_purge ||",
+                "!MUTATED && fetched.starts_after_purge ||",
             )],
         }],
         test("clusters", "has_missed_a_purge"),

@@ -430,8 +430,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "copies: a leader confirms before its inventory",
             edits: &[edit(
                 "broker/replicas/src/disks/missing_files.rs",
-                "self.awaits_inventory(hosted, cx.now.instant)",
-                "!MUTATED && self.awaits_inventory(hosted, cx.now.instant)",
+                "self.awaits_inventory(cx, hosted)",
+                "!MUTATED && self.awaits_inventory(cx, hosted)",
             )],
         }],
         Finder::Test {

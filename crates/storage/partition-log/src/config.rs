@@ -20,6 +20,8 @@ pub struct LogConfig {
     pub compacted: bool,
     /// Whether `cleanup.policy` is exactly `compact`.
     pub only_compacted: bool,
+    /// Whether `cleanup.policy` includes `delete`, and is set for the topic or for all brokers.
+    pub is_delete_policy_shared: bool,
     /// `min.compaction.lag.ms`: minimum age of a record before it is compacted.
     pub min_compaction_lag_ms: Duration,
     /// `max.compaction.lag.ms`: record age that forces compaction. `None` for no limit.
@@ -60,6 +62,7 @@ impl Default for LogConfig {
             index_interval_bytes: 4096,
             compacted: false,
             only_compacted: false,
+            is_delete_policy_shared: false,
             min_compaction_lag_ms: Duration::ZERO,
             max_compaction_lag_ms: None,
             delete_retention_ms: Duration::from_secs(24 * 3600),

@@ -39,6 +39,7 @@ impl PartitionLog {
         };
         self.has_older_segment = exists(OLDER_SEGMENT_MARKER);
         self.was_start_advanced = exists(START_ADVANCED_MARKER);
+        self.load_purge_marker(entries);
         self.has_remote_marker = exists(REMOTE_RECORDS_MARKER);
         if exists(FORMER_COMPACTION_MARKER) {
             self.compaction_history = CompactionHistory::Marked;
@@ -196,7 +197,7 @@ impl PartitionLog {
     /// Records that the log start offset was advanced deliberately. Logs that were never compacted
     /// need no marker. Disk-full errors are ignored, because they must not block a deletion that
     /// frees space.
-    pub fn record_start_advanced(&mut self) -> Result<(), LogError> {
+    pub(crate) fn record_start_advanced(&mut self) -> Result<(), LogError> {
         if self.exists && !self.was_start_advanced && self.may_have_gaps() {
             self.was_start_advanced = allow_shortage(self.create_start_marker())?.is_some();
         }

@@ -177,6 +177,8 @@ pub struct PartitionLog {
     pub(crate) is_rebuilt: bool,
     /// Whether the `log-start-advanced` marker file exists.
     pub(crate) was_start_advanced: bool,
+    /// The offset in the name of the `purged.OFFSET` marker file.
+    pub(crate) purged_end: Option<Offset>,
     /// The offset in the `compacted.OFFSET` marker.
     pub(crate) marked_cleaned_end: Option<Offset>,
     /// Whether the `remote-records` marker file exists.
@@ -480,6 +482,7 @@ impl PartitionLog {
             has_older_segment: false,
             is_rebuilt: false,
             was_start_advanced: false,
+            purged_end: None,
             marked_cleaned_end: None,
             has_remote_marker: false,
             compaction_history: CompactionHistory::Unknown,

@@ -489,6 +489,7 @@ impl PartitionLog {
         self.publish_state(LogState::Open);
         self.remove_obsolete_remote_marker()?;
         self.unlist_deleted_segments()?;
+        self.record_purge()?;
         self.record_start_advanced()
     }
 }

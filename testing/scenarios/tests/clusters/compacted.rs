@@ -265,21 +265,6 @@ fn deleted_records_of_compacted_topic_are_not_restored_from_other_replicas() {
 }
 
 #[test]
-fn follower_that_has_missed_a_purge_deletes_its_records() {
-    let mut fixture = start_partition(&[1, 2, 3], &[]);
-    put(&mut fixture, "purged", Some("1"));
-    write_filler_records(&mut fixture);
-    kill_and_settle(&mut fixture, FOLLOWER);
-    set_cleanup_policy(&mut fixture, "delete");
-    delete_records(&mut fixture, 10);
-    set_cleanup_policy(&mut fixture, "compact");
-    start_and_settle(&mut fixture, FOLLOWER);
-    let replicas = fixture.broker(FOLLOWER).replica_views();
-    assert_eq!(replicas[0].log_start, Offset(10));
-    assert_eq!(fixture.strays_report(FOLLOWER, TOPIC), "");
-}
-
-#[test]
 fn followers_keep_records_that_their_leader_lost() {
     let mut fixture = start_partition(&[1, 2, 3], &[]);
     put(&mut fixture, "first", Some("1"));

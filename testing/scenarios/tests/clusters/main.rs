@@ -15,6 +15,7 @@ mod copied_logs;
 mod cordoned_directories;
 mod corrupt_epochs;
 mod corrupt_leader;
+mod differing_starts;
 mod directory_moves;
 mod disk_handover;
 mod disk_space;

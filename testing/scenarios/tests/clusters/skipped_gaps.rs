@@ -394,30 +394,16 @@ fn copies_of_formerly_compacted_log_are_not_compared() {
     assert!(!has_stray(fixture, 1));
 }
 
-/// Broker 3 compacts the topic, while its leader deletes all records.
-fn delete_on_leader_only() -> Fixture {
-    let mut fixture = start_partition(&[1, 3], &[("retention.ms", "20000")]);
+#[test]
+fn compacted_follower_reports_and_keeps_records_that_its_leader_has_deleted() {
+    let fixture = &mut start_partition(&[1, 3], &[("retention.ms", "20000")]);
     fixture.alter_config((BROKER_RESOURCE, "3"), "log.cleanup.policy", "compact");
     let request = alter_configs_request((TOPIC_RESOURCE, TOPIC), &[("cleanup.policy", None)]);
     assert_eq!(fixture.send(1, &request).responses[0].error_code, 0);
     for key in ["a", "b", "b", "c", "d"] {
-        put(&mut fixture, key, Some("value"));
+        put(fixture, key, Some("value"));
     }
     fixture.run_for_secs(400);
-    fixture
-}
-
-#[test]
-fn warning_of_ignored_log_start_ends_when_the_replica_leads() {
-    let fixture = &mut delete_on_leader_only();
-    fixture.reassign(TOPIC, &[3]);
-    fixture.run_for_secs(20);
-    assert_eq!(fixture.strays_report(2, TOPIC), "");
-}
-
-#[test]
-fn compacted_follower_reports_and_keeps_records_that_its_leader_has_deleted() {
-    let fixture = &mut delete_on_leader_only();
     assert!(
         fixture
             .strays_report(2, TOPIC)

@@ -386,6 +386,6 @@ fn validate_partition_data(
         log_start: Offset(data.log_start_offset),
         follows_skipped_gap: data.follows_skipped_gap,
         was_compacted: data.was_compacted,
-        was_start_advanced: data.was_start_advanced,
+        starts_after_purge: data.starts_after_purge,
     })
 }

@@ -30,8 +30,7 @@ impl Replicas {
         topic.partitions.iter().filter_map(|(&index, _)| {
             let hosted = self.partitions.get(topic.id, index)?;
             let state = hosted.lock_unless_stalled()?;
-            let ignored_start = state.replica.follower().and(state.ignored_log_start);
-            let description = match (ignored_start, state.log.differences().next()) {
+            let description = match (state.ignored_log_start(), state.log.differences().next()) {
                 (Some(start), _) => {
                     format!("it has records below offset {start} that the leader lacks")
                 }
@@ -40,6 +39,10 @@ impl Replicas {
                 }
                 (None, Some((id, SizeDifference::Smaller))) => {
                     format!("it lacks records that broker {id} has")
+                }
+                (None, None) if state.starts_after_leader() && !state.needs_copy() => {
+                    let start = state.log.log_start_offset();
+                    format!("it lacks the records below offset {start} that the leader has")
                 }
                 (None, None) => return None,
             };
@@ -106,7 +109,7 @@ impl Replicas {
                  reassign`"
             }
             false if self.removed_logs.is_overdue(&stray.path) => {
-                " until the leader confirms them: see that broker's warnings, or upgrade it"
+                " until the leader confirms them: see the leader's warnings, or upgrade it"
             }
             false if stray.removal.is_some_and(|it| !it.is_pinned) => {
                 return Some(format!(

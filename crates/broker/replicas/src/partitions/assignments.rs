@@ -337,8 +337,10 @@ impl Replicas {
         }
         let at = cx.now.instant + hosted.lock().log.config().file_delete_delay_ms;
         let high_watermark = hosted.lock().replica.offsets().high_watermark;
-        // The leader may not know yet that this replica has the only copy of a remote segment.
-        let disposal = match self.lacks_remote_records(&hosted) {
+        // The leader may not know yet that this replica has the only copy of a remote segment, and
+        // Kafka does not confirm its log start offset.
+        let starts_earlier = hosted.lock().ignored_log_start().is_some();
+        let disposal = match starts_earlier || self.lacks_remote_records(&hosted) {
             true => Disposal::Keep,
             false => Disposal::DeleteAt(at),
         };

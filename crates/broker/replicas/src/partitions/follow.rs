@@ -68,8 +68,8 @@ pub(crate) struct FetchedData {
     pub(crate) follows_skipped_gap: bool,
     /// See [`super::ReadOutcome::was_compacted`].
     pub(crate) was_compacted: bool,
-    /// See [`super::ReadOutcome::was_start_advanced`].
-    pub(crate) was_start_advanced: bool,
+    /// See [`super::ReadOutcome::starts_after_purge`].
+    pub(crate) starts_after_purge: bool,
 }
 
 impl FetchedData {
@@ -312,7 +312,7 @@ impl PartitionState {
             return Offset::NONE;
         }
         let offsets = self.replica.offsets();
-        let ignored = self.ignored_log_start.unwrap_or_default();
+        let ignored = self.ignored_log_start().unwrap_or_default();
         ignored.clamp(offsets.log_start, offsets.log_end)
     }
 
@@ -337,9 +337,7 @@ impl PartitionState {
         brokers: &dyn BrokerView,
         replica_effects: &mut ReplicaEffects,
     ) -> Result<ActionResult, LogError> {
-        if fetched.was_start_advanced {
-            self.log.record_start_advanced()?;
-        }
+        self.compare_start_offsets(fetched);
         let first_offset = fetched
             .batches
             .first()

@@ -83,8 +83,8 @@ pub struct PartitionState {
     /// The log's latest leader epoch, if it was found to be above the partition's. A rollback would
     /// have raised that first, so the epoch is corrupt or from another partition.
     pub(crate) unissued_epoch: Option<LeaderEpoch>,
-    /// The leader's log start offset, if this replica has kept its records below that offset.
-    pub(crate) ignored_log_start: Option<Offset>,
+    /// The leader's log start offset, if this compact-only log keeps another one.
+    pub(crate) differing_log_start: Option<Offset>,
     /// The leader epoch in which this replica last completed the restore of a deleted topic.
     pub(crate) restored_epoch: LeaderEpoch,
     /// Whether this leader must compare its log with the uploaded records before it serves.
@@ -129,7 +129,7 @@ impl HostedPartition {
             is_last_resort_leader: false,
             epoch_ahead: None,
             unissued_epoch: None,
-            ignored_log_start: None,
+            differing_log_start: None,
             restored_epoch: LeaderEpoch::NONE,
             completeness: Completeness::Unchecked,
             needs_remote_recovery: false,

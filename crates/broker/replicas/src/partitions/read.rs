@@ -76,9 +76,9 @@ pub struct ReadOutcome {
     pub follows_skipped_gap: bool,
     /// Whether the topic is no longer compacted, but was. Only followers get this.
     pub was_compacted: bool,
-    /// Whether the oldest records of a compact-only topic were deleted deliberately. Only followers
+    /// Whether the operator has deleted the records before this compact-only log. Only followers
     /// get this.
-    pub was_start_advanced: bool,
+    pub starts_after_purge: bool,
 }
 
 /// The part of a [`ReadOutcome`] that comes from the log.
@@ -243,9 +243,9 @@ impl PartitionState {
             was_compacted: is_follower
                 && self.log.topic_was_compacted()
                 && !self.log.config().compacted,
-            was_start_advanced: is_follower
+            starts_after_purge: is_follower
                 && self.log.config().only_compacted
-                && self.log.was_start_advanced(),
+                && self.log.starts_after_purge(),
             ..self.build_outcome(read.records, None, read.aborted)
         })
     }
@@ -361,7 +361,7 @@ impl PartitionState {
             leads_minimum_isr: self.replica.leads_minimum_isr(),
             follows_skipped_gap: false,
             was_compacted: false,
-            was_start_advanced: false,
+            starts_after_purge: false,
         }
     }
 

@@ -349,15 +349,20 @@ impl Replicas {
         })
     }
 
-    /// Returns whether `log` may have other gaps than a leader that returns no sizes, as Kafka and
-    /// earlier releases do (blocking).
+    /// Returns whether `log` needs sizes or a log start offset that the leader has not returned, as
+    /// Kafka and earlier releases do not (blocking).
     fn lacks_sizes(&self, log: &RemovedLog, leader: &EpochEndOffset) -> bool {
+        let removal = log.removal;
+        let may_differ = || match removal.was_compacted {
+            // A running follower has seen the leader's start offset.
+            true => removal.required_start.is_some() && log.disposal == Disposal::Expire,
+            false => (self.online_directory(log.directory))
+                .is_some_and(|it| it.awaits_comparison(&log.path)),
+        };
         leader.sizes.is_empty()
-            && leader.leader_epoch == log.removal.end.epoch.0
-            && Offset(leader.log_start_offset) < log.removal.end.end_offset
-            && !log.removal.was_compacted
-            && (self.online_directory(log.directory))
-                .is_some_and(|it| it.awaits_comparison(&log.path))
+            && leader.leader_epoch == removal.end.epoch.0
+            && Offset(leader.log_start_offset) < removal.end.end_offset
+            && may_differ()
     }
 
     /// Ends the wait for the logs of a deleted topic.

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use environment::{ConnectionRates, Output};
 use metadata::internal_topics::{REMOTE_LOG_METADATA, SHARE_GROUP_STATE};
-use metadata::{ConfigResource, Delta, Image};
+use metadata::{Config, ConfigResource, Delta, Image};
 use partition_log::LogConfig;
 use quota_core::AddressLimits;
 use replica_core::{Durability, ReplicaSettings};
@@ -134,6 +134,15 @@ impl Shared {
         )
     }
 
+    /// Returns whether the cleanup policy of `topic` is its own, or the cluster-wide default.
+    fn is_policy_shared(&self, image: &Image, topic: &str) -> bool {
+        let sets = |config: Option<&Config>, key| config.is_some_and(|it| it.contains_key(key));
+        let sets_default = |resource| sets(image.config(&resource), "log.cleanup.policy");
+        sets(image.topic_config(topic), "cleanup.policy")
+            || sets_default(ConfigResource::all_brokers())
+                && !sets_default(ConfigResource::broker(self.id))
+    }
+
     /// Returns the settings for the partitions of `topic` in `image`.
     pub(crate) fn partition_settings(&self, image: &Image, topic: &str) -> PartitionSettings {
         // Kafka creates the catalogue without `retention.bytes`, so it inherits the brokers'
@@ -141,6 +150,7 @@ impl Shared {
         let is_catalogue = topic == REMOTE_LOG_METADATA && self.config.tiering.enabled;
         let flushes_before_deletion = topic == SHARE_GROUP_STATE;
         let may_delete = !image.has_unaccepted_rollback();
+        let is_policy_shared = self.is_policy_shared(image, topic);
         let mut topic = self.topic_config(image, topic);
         topic.unclean_leader_election_enable &= may_delete;
         let flushed = topic.flush_messages == 1;
@@ -158,6 +168,7 @@ impl Shared {
             index_interval_bytes: topic.index_interval_bytes.into(),
             compacted: policy.compact,
             only_compacted: policy.compact && !policy.delete,
+            is_delete_policy_shared: policy.delete && is_policy_shared,
             min_compaction_lag_ms: milliseconds(topic.min_compaction_lag_ms),
             max_compaction_lag_ms: (topic.max_compaction_lag_ms != i64::MAX)
                 .then(|| milliseconds(topic.max_compaction_lag_ms)),

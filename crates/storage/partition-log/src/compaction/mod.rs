@@ -18,6 +18,7 @@ pub(crate) mod former_policy;
 mod lag;
 mod marker;
 mod offset_map;
+mod purge;
 mod selection;
 mod swap;
 mod transactions;

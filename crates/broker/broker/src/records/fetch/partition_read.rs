@@ -99,7 +99,7 @@ impl PartitionRead {
             preferred_read_replica: outcome.preferred_read_replica.unwrap_or(BrokerId::NONE).0,
             follows_skipped_gap: outcome.follows_skipped_gap,
             was_compacted: outcome.was_compacted,
-            was_start_advanced: outcome.was_start_advanced,
+            starts_after_purge: outcome.starts_after_purge,
             // Null unless the isolation level is `read_committed`.
             aborted_transactions: None,
             records: Some(outcome.records),

@@ -563,8 +563,8 @@ pub mod response {
         pub follows_skipped_gap: bool,
         /// `WasCompacted`, bool, versions 12+, tag 18520, ignorable.
         pub was_compacted: bool,
-        /// `WasStartAdvanced`, bool, versions 12+, tag 18521, ignorable.
-        pub was_start_advanced: bool,
+        /// `StartsAfterPurge`, bool, versions 12+, tag 18521, ignorable.
+        pub starts_after_purge: bool,
         /// `AbortedTransactions`, array of AbortedTransaction, versions 4+, nullable 4+, ignorable.
         pub aborted_transactions: Option<Vec<AbortedTransaction>>,
         /// `PreferredReadReplica`, int32, versions 11+, default -1.
@@ -586,7 +586,7 @@ pub mod response {
                 snapshot_id: Default::default(),
                 follows_skipped_gap: false,
                 was_compacted: false,
-                was_start_advanced: false,
+                starts_after_purge: false,
                 aborted_transactions: Some(Default::default()),
                 preferred_read_replica: -1,
                 records: None,
@@ -628,8 +628,8 @@ pub mod response {
                         }
                         18520 => value.was_compacted = reader.bool("PartitionData.WasCompacted")?,
                         18521 => {
-                            value.was_start_advanced =
-                                reader.bool("PartitionData.WasStartAdvanced")?
+                            value.starts_after_purge =
+                                reader.bool("PartitionData.StartsAfterPurge")?
                         }
                         _ => tags.skip(reader)?,
                     }
@@ -695,9 +695,9 @@ pub mod response {
                     writer.bool(self.was_compacted);
                     writer.end_tag(start);
                 }
-                if self.was_start_advanced {
+                if self.starts_after_purge {
                     let start = writer.begin_tag(&count, 18521);
-                    writer.bool(self.was_start_advanced);
+                    writer.bool(self.starts_after_purge);
                     writer.end_tag(start);
                 }
             }
