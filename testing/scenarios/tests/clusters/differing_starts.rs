@@ -80,8 +80,8 @@ fn earlier_start_outlasts_a_removal_under_an_earlier_release() {
             fixture.stop_node(FOLLOWER);
         }
         fixture.reassign(TOPIC, &[1]);
-        start_and_settle(fixture, FOLLOWER);
-        fixture.run_for_secs(130);
+        fixture.start_nodes();
+        fixture.run_for_secs(150);
         let report = fixture.strays_report(FOLLOWER, TOPIC);
         assert!(report.contains("its former log may"), "{is_down}: {report}");
     }
