@@ -229,8 +229,7 @@ impl State {
         Ok(())
     }
 
-    /// Runs at the start of every call into the controller. Elections start here rather than at
-    /// construction, when there is no driver yet to perform their I/O.
+    /// Runs at the start of every call into the controller.
     fn begin_call(&mut self, now: Now, effects: &mut Effects) {
         self.last_call = Some(now);
         self.rewrite_lost_files(now, false, effects);
@@ -238,10 +237,6 @@ impl State {
             self.sessions.extend_all(SESSION_AFTER_STALL, now.instant);
             // The first heartbeats may be queued behind this call.
             self.isolation.awaits_first_contact = false;
-        }
-        if self.campaign_at <= now.instant {
-            self.campaign_at = Instant::NEVER;
-            self.store.as_store_mut().campaign(now, effects);
         }
     }
 
@@ -366,6 +361,12 @@ impl State {
     pub(crate) fn tick(&mut self, now: Now, out: &mut Vec<Output>) {
         let mut effects = Effects::default();
         self.begin_call(now, &mut effects);
+        // Elections start only here. At construction, no driver can perform their I/O, and a
+        // request thread must not wait for the flush of a sole voter.
+        if self.campaign_at <= now.instant {
+            self.campaign_at = Instant::NEVER;
+            self.store.as_store_mut().campaign(now, &mut effects);
+        }
         self.store.as_store_mut().tick(now, &mut effects);
         if self.store.as_store_mut().needs_snapshot() {
             self.write_snapshot_if_due(now, &mut effects);

@@ -65,6 +65,14 @@ impl Fixture {
         at_ms: u64,
         configure: impl FnOnce(&mut ControllerSettings),
     ) -> Self {
+        let mut fixture = Self::open(path, at_ms, configure);
+        fixture.controller.tick(fixture.now, &mut fixture.out);
+        fixture.process_outputs();
+        fixture
+    }
+
+    /// Creates the controller without calling it.
+    fn open(path: &Path, at_ms: u64, configure: impl FnOnce(&mut ControllerSettings)) -> Self {
         let disk: Arc<dyn Disk> = Arc::new(OsDisk);
         let now = Now {
             instant: Instant(at_ms * 1_000_000),
@@ -102,17 +110,14 @@ impl Fixture {
             Controller::embedded(settings, disk, Arc::new(OsEntropy), log, now, &mut out);
         let controller = controller.expect("a controller");
         let replies = BTreeMap::new();
-        let mut fixture = Self {
+        Self {
             controller,
             now,
             out,
             replies,
             requests_sent: 0,
             _directory: directory,
-        };
-        fixture.controller.tick(fixture.now, &mut fixture.out);
-        fixture.process_outputs();
-        fixture
+        }
     }
 
     /// Runs disk jobs and collects responses until no output is left.
@@ -598,4 +603,17 @@ fn log_and_snapshot_use_kafka_file_names() {
     }
     let is_snapshot = |name: &&String| name.len() == 42 && name.ends_with("-0000000001.checkpoint");
     assert_eq!(names.iter().filter(is_snapshot).count(), 1, "{names:?}");
+}
+
+/// The election of a sole voter flushes, which a request thread must not wait for.
+#[test]
+fn closed_connection_starts_no_election() {
+    let directory = tempfile::tempdir().expect("a directory");
+    let mut fixture = Fixture::open(directory.path(), 0, |_| {});
+    let ended = Event::Disconnected(ConnectionId(1));
+    fixture.controller.on(fixture.now, ended, &mut fixture.out);
+    fixture.process_outputs();
+    assert!(!fixture.controller.is_active());
+    fixture.advance(Duration::ZERO);
+    assert!(fixture.controller.is_active());
 }
