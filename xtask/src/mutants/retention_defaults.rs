@@ -40,22 +40,11 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
     ),
     (
         &[Mutant {
-            name: "retention defaults: the first broker decides alone",
-            edits: &[edit(
-                "controller/controller-core/src/brokers/retention.rs",
-                "= image.topics().is_empty()",
-                "= image.topics().is_empty() && !MUTATED",
-            )],
-        }],
-        test("clusters", "first_broker_of_new_cluster"),
-    ),
-    (
-        &[Mutant {
             name: "retention defaults: one higher limit applies everywhere",
             edits: &[edit(
                 "controller/controller-core/src/brokers/retention.rs",
-                "|it| is_new ||",
-                "|it| is_new || MUTATED ||",
+                ">= reports.len()",
+                ">= reports.len() || MUTATED",
             )],
         }],
         test("clusters", "higher_limit_of_one_broker"),
@@ -143,7 +132,7 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             edits: &[edit(
                 "controller/controller-core/src/brokers/retention.rs",
                 "None => it.get(key),",
-                "None => it.get(key).filter(|_| is_new || !MUTATED),",
+                "None => it.get(key).filter(|_| image.topics().is_empty() || !MUTATED),",
             )],
         }],
         test("clusters", "first_value_is_recorded"),

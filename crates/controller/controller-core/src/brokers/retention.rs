@@ -17,8 +17,6 @@ pub fn decide_agreed_retention<'a>(
 ) -> Option<Record> {
     let reports = Vec::from_iter(image.brokers().keys().map(|id| reported(*id)));
     let recorded = RetentionDefaults(image.agreed_retention());
-    // In a new cluster, the broker that has started first must not decide alone.
-    let is_new = image.topics().is_empty();
     let agreed = |key| {
         let values = || reports.iter().filter_map(move |it| it.get(key));
         let first = values().next();
@@ -29,7 +27,7 @@ pub fn decide_agreed_retention<'a>(
             let keeps_as_much = |value: &&str| it.safer_than(key, value).is_none();
             values().filter(keeps_as_much).count()
         };
-        let supported = (reports.iter()).filter(|it| is_new || 2 * supporters(it) >= reports.len());
+        let supported = (reports.iter()).filter(|it| 2 * supporters(it) >= reports.len());
         supported.fold(recorded.get(key), |value, it| match value {
             Some(value) => it.safer_than(key, value).or(Some(value)),
             None => it.get(key),
