@@ -101,6 +101,23 @@ fn strip_log_check(request: &mut OffsetForLeaderEpochRequest) {
     }
 }
 
+/// Removes the tagged log start offsets from an `OffsetForLeaderEpoch` response.
+fn strip_log_starts(version: i16, frame: &mut Frame) {
+    let bytes = frame.clone().into_bytes().expect("in memory");
+    let (correlation_id, mut response) =
+        decode_response::<OffsetForLeaderEpochRequest>(version, bytes).expect("a valid response");
+    for partition in response.topics.iter_mut().flat_map(|it| &mut it.partitions) {
+        partition.log_start_offset = 0;
+    }
+    *frame = encode_response(
+        ApiKey::OffsetForLeaderEpoch,
+        version,
+        correlation_id,
+        &response,
+    )
+    .expect("a decoded response can be encoded");
+}
+
 fn rewrite_request<R: Request>(frame: Bytes, change: impl Fn(&mut R)) -> Bytes {
     let (header, mut body) = decode_request_header(frame).expect("a valid header");
     let mut request = R::decode(&mut body, header.api_version).expect("a valid request");
@@ -143,7 +160,12 @@ impl Node for PreviousReleaseNode {
                 request = rewrite_request(request, strip_heartbeat);
             }
             if header.api_key == ApiKey::OffsetForLeaderEpoch.code() {
-                request = rewrite_request(request, strip_log_check);
+                let request = rewrite_request(request, strip_log_check);
+                let mut reply = self.node.handle(now, from, id, request, out);
+                if let Reply::Now(frame) = &mut reply {
+                    strip_log_starts(version, frame);
+                }
+                return reply;
             }
             if header.api_key == ApiKey::BrokerRegistration.code() {
                 request = rewrite_request(request, |it| self.strip_registration(it));

@@ -369,7 +369,7 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
                 "&& !is_complete && !MUTATED",
             )],
         }],
-        test("clusters", "kept_log_is_not_released"),
+        test("logs", "removed_log_has_the_same_sizes"),
     ),
     (
         &[Mutant {
@@ -391,7 +391,7 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
                 "Some(differences).filter(|it| !MUTATED || !it.is_empty());",
             )],
         }],
-        test("clusters", "comparison_survives_restarts"),
+        test("logs", "pending_comparison_survives"),
     ),
     (
         &[Mutant {
@@ -442,8 +442,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "imported logs: one equal leader ends the comparisons",
             edits: &[edit(
                 "storage/partition-log/src/leader_comparison.rs",
-                "(!is_finished)",
-                "(!(is_finished || MUTATED && differences.values().any(Option::is_none)))",
+                "self.set_differences(Some(differences))",
+                "self.set_differences(Some(differences).filter(|_| !MUTATED || difference.is_some()))",
             )],
         }],
         test("clusters", "gap_of_its_first_leader"),

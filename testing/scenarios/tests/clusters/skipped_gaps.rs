@@ -212,16 +212,24 @@ fn comparison_survives_restarts_and_elections() {
 
 #[test]
 fn replica_with_the_gap_of_its_first_leader_is_compared_with_the_next() {
-    // In the second case, broker 3 copies the gap from the first leader.
-    for (replicas, leader, complete) in [(&[1, 2, 3][..], 2, 1), (&[1, 2], 1, 2)] {
+    // Only broker 1 has all records. In the second case, broker 3 copies the gap from broker 2.
+    for (replicas, incomplete) in [(&[2, 1, 3][..], &[1, 2][..]), (&[2, 1], &[1])] {
         let fixture = &mut write_segments(replicas);
         leave_to_kafka(fixture, [&[]; 3]);
-        for id in replicas.iter().filter(|it| **it != complete) {
-            fixture.leave_gap_inside_segment(*id as usize - 1, TOPIC, &[0, 2], 3);
+        for &member in incomplete {
+            fixture.leave_gap_inside_segment(member, TOPIC, &[0, 2], 3);
         }
-        start_members(fixture, &[0, 1, 2]);
-        assert_eq!(fixture.partition(TOPIC, 0).leader.0, leader);
-        for replicas in [&[1, 2, 3][..], &[complete, 3]] {
+        // Broker 2 must lead before the first comparison.
+        fixture.start();
+        fixture.run_for_secs(5);
+        let leader = member_index(fixture.partition(TOPIC, 0).leader);
+        if leader != 1 {
+            fixture.stop_node(leader);
+            fixture.start_node(leader);
+        }
+        fixture.run_for_secs(40);
+        assert_eq!(fixture.partition(TOPIC, 0).leader.0, 2);
+        for replicas in [&[2, 1, 3][..], &[1, 3]] {
             fixture.reassign(TOPIC, replicas);
             fixture.run_for_secs(40);
         }

@@ -147,6 +147,15 @@ fn removed_log_has_the_same_sizes_as_an_open_one() {
 }
 
 #[test]
+fn pending_comparison_survives_a_restart() {
+    let (mut fixture, _) = leader();
+    assert!(!fixture.log().needs_comparison(BrokerId(2)));
+    fixture.log().request_comparison().unwrap();
+    fixture.restart_clean();
+    assert!(fixture.log().needs_comparison(BrokerId(2)));
+}
+
+#[test]
 fn only_a_gap_that_the_leader_has_not_marked_is_unlisted() {
     let (_, batches) = leader();
     let (follower, gap) = &mut copy_with_gap(&batches[..5]);

@@ -313,12 +313,12 @@ fn confirmation_of_removal_does_not_wait_for_the_task_interval() {
     fixture.start_node(2);
     fixture.run_for_secs(20);
     fixture.stop_node(1);
-    fixture.start_node(1);
-    fixture.run_for_secs(20);
+    fixture.first_broker = 2;
     fixture.reassign(TOPIC, &[3]);
+    fixture.run_for_secs(20);
+    fixture.start_node(1);
     fixture.run_for_secs(10);
-    let files = fixture.disk(1).files_below("/data".as_ref());
-    assert!(!files.iter().any(|path| path.contains("-stray/")));
+    assert_eq!(fixture.strays_report(1, TOPIC), "");
 }
 
 #[test]
