@@ -443,7 +443,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             edits: &[edit(
                 "storage/partition-log/src/leader_comparison.rs",
                 "self.set_differences(Some(differences))",
-                "self.set_differences(Some(differences).filter(|_| !MUTATED || difference.is_some()))",
+                "self.set_differences(Some(differences)\n\
+                 .filter(|_| !MUTATED || difference.is_some()))",
             )],
         }],
         test("clusters", "gap_of_its_first_leader"),
