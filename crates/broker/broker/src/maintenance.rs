@@ -21,6 +21,12 @@ impl Broker {
         self.lifecycle.is_stopping()
     }
 
+    /// Returns whether the shutdown has finished, so that only the logs remain to be closed.
+    #[must_use]
+    pub fn has_stopped(&self) -> bool {
+        self.lifecycle.has_stopped()
+    }
+
     /// Counts the local replicas that have a leader but are not in the ISR. New replicas of a
     /// reassignment, which may be throttled for hours, and replicas in failed directories are
     /// excluded.

@@ -56,7 +56,8 @@ impl LastStableOffsetIsMonotonic {
         committed: &CommittedNeverChanges,
         violations: &mut Vec<String>,
     ) {
-        for node in &view.nodes {
+        // Closing a log unloads its producers, and only this view would load them again.
+        for node in view.nodes.iter().filter(|it| !it.has_stopped) {
             for replica in &node.replicas {
                 let partition = replica.name.partition;
                 let key = (node.id, replica.topic_id, partition);

@@ -90,6 +90,8 @@ pub struct NodeView<'a> {
     pub quorum_leader: Option<(ControllerEpoch, Option<BrokerId>)>,
     /// The broker's incarnation ID, or `None` if it is down.
     pub incarnation: Option<IncarnationId>,
+    /// Whether the broker has shut down, although its process has not exited yet.
+    pub has_stopped: bool,
     /// Whether the disk has lost data since the broker last registered.
     pub has_lost_data: bool,
     /// Whether the offsets topic is being compacted in this history.

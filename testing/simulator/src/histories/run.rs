@@ -310,6 +310,7 @@ impl Run {
                     .is_some_and(|it| it.is_active()),
                 quorum_leader: self.known_controller_leader(member),
                 incarnation: broker.map(|it| it.incarnation()),
+                has_stopped: broker.is_some_and(|it| it.has_stopped()),
                 has_lost_data: self
                     .data_losses
                     .get(&member)

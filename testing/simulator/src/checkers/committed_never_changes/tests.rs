@@ -104,6 +104,7 @@ fn check(checker: &mut ClusterChecker, partition: PartitionRecord, logs: [&str; 
         is_active: id == BrokerId(1),
         quorum_leader: None,
         incarnation: None,
+        has_stopped: false,
         has_lost_data: false,
         compacts_offsets_topic: false,
     });
