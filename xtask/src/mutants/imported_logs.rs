@@ -465,8 +465,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "imported logs: a leader without sizes confirms a removal",
             edits: &[edit(
                 "broker/replicas/src/partitions/removal.rs",
-                "!self.lacks_sizes(&log, result)",
-                "(MUTATED || !self.lacks_sizes(&log, result))",
+                "!self.is_inconclusive(&log, result)",
+                "(MUTATED || !self.is_inconclusive(&log, result))",
             )],
         }],
         test("clusters", "until_a_leader_returns_sizes"),
@@ -475,11 +475,55 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         &[Mutant {
             name: "imported logs: a follower ignores a purge",
             edits: &[edit(
-                "broker/replicas/src/partitions/completeness.rs",
+                "broker/replicas/src/partitions/start_offsets.rs",
                 "fetched.starts_after_purge ||",
                 "!MUTATED && fetched.starts_after_purge ||",
             )],
         }],
         test("clusters", "has_missed_a_purge"),
+    ),
+    (
+        &[Mutant {
+            name: "imported logs: any deletion counts as a purge",
+            edits: &[edit(
+                "broker/replicas/src/runtime/topic_settings.rs",
+                "&& is_policy_shared",
+                "&& (is_policy_shared || MUTATED)",
+            )],
+        }],
+        test("clusters", "policy_of_its_leader_is_corrected"),
+    ),
+    (
+        &[Mutant {
+            name: "imported logs: a later start is not reported",
+            edits: &[edit(
+                "broker/replicas/src/partitions/start_offsets.rs",
+                "|| lacks_records",
+                "|| lacks_records && !MUTATED",
+            )],
+        }],
+        test("clusters", "lacks_the_oldest_records_is_named"),
+    ),
+    (
+        &[Mutant {
+            name: "imported logs: a running follower's earlier start is deleted",
+            edits: &[edit(
+                "broker/replicas/src/partitions/assignments.rs",
+                "match starts_earlier",
+                "match starts_earlier && !MUTATED",
+            )],
+        }],
+        test("clusters", "earlier_start_outlasts"),
+    ),
+    (
+        &[Mutant {
+            name: "imported logs: a stopped follower's earlier start expires",
+            edits: &[edit(
+                "broker/replicas/src/partitions/removal.rs",
+                "true => removal.required_start",
+                "true => !MUTATED && removal.required_start",
+            )],
+        }],
+        test("clusters", "earlier_start_outlasts"),
     ),
 ];

@@ -84,50 +84,6 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
     ),
     (
         &[Mutant {
-            name: "retention defaults: any deletion counts as a purge",
-            edits: &[edit(
-                "broker/replicas/src/runtime/topic_settings.rs",
-                "&& is_policy_shared",
-                "&& (is_policy_shared || MUTATED)",
-            )],
-        }],
-        test("clusters", "policy_of_its_leader_is_corrected"),
-    ),
-    (
-        &[Mutant {
-            name: "retention defaults: a later start is not reported",
-            edits: &[edit(
-                "broker/replicas/src/partitions/completeness.rs",
-                "|| lacks_records",
-                "|| lacks_records && !MUTATED",
-            )],
-        }],
-        test("clusters", "lacks_the_oldest_records_is_named"),
-    ),
-    (
-        &[Mutant {
-            name: "retention defaults: a running follower's earlier start is deleted",
-            edits: &[edit(
-                "broker/replicas/src/partitions/assignments.rs",
-                "match starts_earlier",
-                "match starts_earlier && !MUTATED",
-            )],
-        }],
-        test("clusters", "earlier_start_outlasts"),
-    ),
-    (
-        &[Mutant {
-            name: "retention defaults: a stopped follower's earlier start expires",
-            edits: &[edit(
-                "broker/replicas/src/partitions/removal.rs",
-                "true => removal.required_start",
-                "true => !MUTATED && removal.required_start",
-            )],
-        }],
-        test("clusters", "earlier_start_outlasts"),
-    ),
-    (
-        &[Mutant {
             name: "retention defaults: a first value needs all brokers",
             edits: &[edit(
                 "controller/controller-core/src/brokers/retention.rs",

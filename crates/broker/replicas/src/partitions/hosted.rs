@@ -83,7 +83,7 @@ pub struct PartitionState {
     /// The log's latest leader epoch, if it was found to be above the partition's. A rollback would
     /// have raised that first, so the epoch is corrupt or from another partition.
     pub(crate) unissued_epoch: Option<LeaderEpoch>,
-    /// The leader's log start offset, if this compact-only log keeps another one.
+    /// The leader's log start offset, if it differs from that of this compact-only log.
     pub(crate) differing_log_start: Option<Offset>,
     /// The leader epoch in which this replica last completed the restore of a deleted topic.
     pub(crate) restored_epoch: LeaderEpoch,

@@ -29,6 +29,7 @@ mod read;
 mod removal;
 mod share_read;
 mod size_comparison;
+mod start_offsets;
 pub(crate) mod substitutes;
 mod table;
 mod transactions;

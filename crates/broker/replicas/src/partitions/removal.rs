@@ -249,7 +249,7 @@ impl Replicas {
             if let Some(result) = result.filter(|it| it.error_code == ErrorCode::None.code()) {
                 if self.is_larger(&log, leader, result) {
                     log.is_needed = true;
-                } else if !self.lacks_sizes(&log, result)
+                } else if !self.is_inconclusive(&log, result)
                     && self.dispose_of(&log, self.choose_disposal(&image, &log, result))
                 {
                     continue;
@@ -349,9 +349,9 @@ impl Replicas {
         })
     }
 
-    /// Returns whether `log` needs sizes or a log start offset that the leader has not returned, as
-    /// Kafka and earlier releases do not (blocking).
-    fn lacks_sizes(&self, log: &RemovedLog, leader: &EpochEndOffset) -> bool {
+    /// Returns whether the response lacks the sizes or the log start offset that are needed to
+    /// release `log` (blocking). Kafka and earlier releases return neither.
+    fn is_inconclusive(&self, log: &RemovedLog, leader: &EpochEndOffset) -> bool {
         let removal = log.removal;
         let may_differ = || match removal.was_compacted {
             // A running follower has seen the leader's start offset.

@@ -1,9 +1,8 @@
-//! The `purged.OFFSET` marker, which shows that the operator has chosen the start offset of a
-//! compacted log.
+//! The `purged.OFFSET` marker, which records a deliberate deletion from a compacted log.
 //!
-//! An operator purges such a topic by giving it the `delete` policy for a while. A follower that
-//! has missed that must delete its records too. But the leader may also have lost them, or have
-//! deleted them by a policy that only it had.
+//! An operator purges a compacted topic by temporarily setting the `delete` policy. A follower that
+//! was offline must delete the same records. The marker distinguishes a purge from data loss, and
+//! from a deletion under one broker's own policy.
 
 use environment::Entry;
 use types::Offset;
