@@ -75,10 +75,8 @@ impl Connection {
             STRAYS_KEY,
             CLOCK_ERROR_KEY,
             metadata::AGREED_RETENTION_KEY,
-            "log.retention.hours",
-            "log.retention.minutes",
         ];
-        keys.extend(settings::RETENTION_DEFAULT_KEYS);
+        keys.extend(settings::RetentionDefaults::source_keys());
         let entries = self.describe_broker(broker, BROKER_RESOURCE_TYPE, Some(&keys))?;
         let mut found = BrokerDiagnostics::default();
         for (key, value) in entries

@@ -9,7 +9,7 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         &[Mutant {
             name: "retention defaults: a broker applies its own file",
             edits: &[edit(
-                "broker/replicas/src/runtime/topic_settings.rs",
+                "broker/replicas/src/runtime/agreed_retention.rs",
                 "*it != file",
                 "*it != file && !MUTATED",
             )],
@@ -20,9 +20,9 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         &[Mutant {
             name: "retention defaults: a careless operator's file applies",
             edits: &[edit(
-                "broker/replicas/src/runtime/topic_settings.rs",
-                ".or_else(|| agreed(key))",
-                ".or_else(|| agreed(key).filter(|_| !MUTATED))",
+                "broker/replicas/src/runtime/agreed_retention.rs",
+                ".or_else(|| self.replacement(key))",
+                ".or_else(|| self.replacement(key).filter(|_| !MUTATED))",
             )],
         }],
         test("clusters", "surviving_records_outlast"),
@@ -42,9 +42,9 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         &[Mutant {
             name: "retention defaults: one higher limit applies everywhere",
             edits: &[edit(
-                "controller/controller-core/src/brokers/retention.rs",
-                ">= reports.len()",
-                ">= reports.len() || MUTATED",
+                "base/settings/src/retention_defaults.rs",
+                ">= files.len()",
+                ">= files.len() || MUTATED",
             )],
         }],
         test("clusters", "higher_limit_of_one_broker"),
@@ -75,7 +75,7 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         &[Mutant {
             name: "retention defaults: a higher limit needs all brokers",
             edits: &[edit(
-                "controller/controller-core/src/brokers/retention.rs",
+                "base/settings/src/retention_defaults.rs",
                 "2 * supporters(it)",
                 "!MUTATED && 2 * supporters(it)",
             )],
@@ -84,13 +84,68 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
     ),
     (
         &[Mutant {
-            name: "retention defaults: a first value needs all brokers",
+            name: "retention defaults: a first value needs equal files",
             edits: &[edit(
-                "controller/controller-core/src/brokers/retention.rs",
+                "base/settings/src/retention_defaults.rs",
                 "None => it.get(key),",
-                "None => it.get(key).filter(|_| image.topics().is_empty() || !MUTATED),",
+                "None => it.get(key).filter(|_| !MUTATED),",
             )],
         }],
         test("clusters", "first_value_is_recorded"),
+    ),
+    (
+        &[Mutant {
+            name: "retention defaults: a first value ignores unknown files",
+            edits: &[edit(
+                "controller/controller-core/src/brokers/retention.rs",
+                "if recorded.0.is_empty()",
+                "if !MUTATED && recorded.0.is_empty()",
+            )],
+        }],
+        test("clusters", "wrong_value_is_not_recorded"),
+    ),
+    (
+        &[Mutant {
+            name: "retention defaults: the file applies if no broker responds",
+            edits: &[edit(
+                "broker/broker/src/cluster/retention_survey.rs",
+                "if files.is_empty()",
+                "if !MUTATED && files.is_empty()",
+            )],
+        }],
+        test("clusters", "while_no_other_broker_responds"),
+    ),
+    (
+        &[Mutant {
+            name: "retention defaults: the file applies before the survey",
+            edits: &[edit(
+                "broker/replicas/src/runtime/agreed_retention.rs",
+                ".unwrap_or(RetentionDefaults::UNLIMITED)",
+                ".unwrap_or(if MUTATED { file } else { RetentionDefaults::UNLIMITED })",
+            )],
+        }],
+        test("clusters", "before_the_controller_is_upgraded"),
+    ),
+    (
+        &[Mutant {
+            name: "retention defaults: a survey is not applied",
+            edits: &[edit(
+                "broker/broker/src/cluster/retention_survey.rs",
+                "broker.apply_surveyed_retention(cx);",
+                "if !MUTATED { broker.apply_surveyed_retention(cx); }",
+            )],
+        }],
+        test("clusters", "lower_limit_of_most_files"),
+    ),
+    (
+        &[Mutant {
+            name: "retention defaults: a survey reads dynamic settings",
+            edits: &[edit(
+                "broker/broker/src/cluster/retention_survey.rs",
+                "sources.contains(&it.source)",
+                "(MUTATED || sources.contains(&it.source))",
+            )],
+        }],
+        test("clusters", "former_dynamic_default"),
     ),
 ];

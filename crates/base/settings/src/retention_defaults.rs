@@ -3,6 +3,8 @@
 //! What one broker deletes is lost on all replicas. The cluster therefore records the last values
 //! on which the brokers agreed, and a broker keeps what either those or its own would keep.
 
+use std::fmt::Display;
+
 use crate::broker::BrokerConfig;
 use crate::setting::list;
 use crate::table::topic_setting;
@@ -29,8 +31,46 @@ pub const RETENTION_DEFAULT_KEYS: [&str; 8] = [
 pub struct RetentionDefaults<'a>(pub &'a str);
 
 impl<'a> RetentionDefaults<'a> {
+    /// Limits under which nothing expires or is compacted. The policy and the retention of
+    /// tombstones are absent, because they also determine how a replica checks its log.
+    pub const UNLIMITED: RetentionDefaults<'static> = RetentionDefaults(
+        "log.retention.ms=-1 log.retention.bytes=-1 \
+         log.cleaner.min.compaction.lag.ms=9223372036854775807 \
+         offsets.retention.minutes=2147483647 transactional.id.expiration.ms=2147483647 \
+         highwater.remote.keep.deleted.ms=9223372036854775807",
+    );
+
+    /// Returns the names of the settings that [`Self::normalized_value`] looks up.
+    pub fn source_keys() -> impl Iterator<Item = &'static str> {
+        let units = ["log.retention.minutes", "log.retention.hours"];
+        RETENTION_DEFAULT_KEYS.into_iter().chain(units)
+    }
+
+    /// Returns the value of `key` that results from a broker's `settings`.
+    pub fn normalized_value<'s>(
+        key: &str,
+        settings: impl Fn(&str) -> Option<&'s str>,
+    ) -> Option<String> {
+        let limit = |key: &str, unit: i64| {
+            let value: i64 = settings(key)?.trim().parse().ok()?;
+            Some(value.saturating_mul(unit).max(-1).to_string())
+        };
+        match key {
+            RETENTION_MS => {
+                let mut units = topic_setting("retention.ms")?.synonyms.iter();
+                units.find_map(|(key, unit)| limit(key, *unit))
+            }
+            POLICY => {
+                let policy = settings(key)?;
+                let has = |word| list(policy).any(|it| it == word);
+                Some(policy_text(has("compact"), has("delete")).to_owned())
+            }
+            _ => limit(key, 1),
+        }
+    }
+
     /// Returns the text that consists of `values`.
-    pub fn format(values: impl IntoIterator<Item = (&'a str, &'a str)>) -> String {
+    pub fn format(values: impl IntoIterator<Item = (&'a str, impl Display)>) -> String {
         let pairs = values.into_iter().map(|(key, it)| format!("{key}={it}"));
         Vec::from_iter(pairs).join(" ")
     }
@@ -52,6 +92,28 @@ impl<'a> RetentionDefaults<'a> {
         }
         let limit = |text: &str| text.parse().ok().map(i64::cast_unsigned);
         (limit(value)? > limit(own)?).then_some(value)
+    }
+
+    /// Returns the value of `key` that follows these agreed defaults, given the brokers' `files`.
+    ///
+    /// A value is lowered once every file has it, because one that is unknown may be the only
+    /// correct one. It is raised once half of them do, because one may have missed the change.
+    #[must_use]
+    pub fn next_agreed_value(self, key: &str, files: &[Self]) -> Option<&'a str> {
+        let values = || files.iter().filter_map(|it| it.get(key));
+        let first = values().next();
+        if values().filter(|it| Some(*it) == first).count() == files.len() {
+            return first.or(self.get(key));
+        }
+        let supporters = |it: &Self| {
+            let keeps_as_much = |value: &&str| it.safer_than(key, value).is_none();
+            values().filter(keeps_as_much).count()
+        };
+        let supported = files.iter().filter(|it| 2 * supporters(it) >= files.len());
+        supported.fold(self.get(key), |value, it| match value {
+            Some(value) => it.safer_than(key, value).or(Some(value)),
+            None => it.get(key),
+        })
     }
 
     /// Returns the value that replaces `key` in a broker's `file`, unless a `dynamic` setting does.
@@ -84,7 +146,6 @@ impl BrokerConfig {
             self.transactions.id_expiration.as_millis().to_string(),
             self.tiering.keep_deleted.as_millis().to_string(),
         ];
-        let values = values.iter().map(String::as_str);
         RetentionDefaults::format(RETENTION_DEFAULT_KEYS.into_iter().zip(values))
     }
 }
@@ -123,6 +184,16 @@ mod tests {
             assert_eq!(replacements(&low, &high, ""), "");
             assert_eq!(replacements(&low, &low, ""), "");
         }
+    }
+
+    #[test]
+    fn unlimited_defaults_are_valid_and_replace_the_standard_ones() {
+        let unlimited = RetentionDefaults::UNLIMITED.0;
+        let file = unlimited.replace(' ', "\n");
+        assert_eq!(
+            replacements(&file, "", ""),
+            unlimited.replace(" log.retention.bytes=-1", "")
+        );
     }
 
     #[test]

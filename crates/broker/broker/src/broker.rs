@@ -37,6 +37,7 @@ use crate::api::quotas::ClientQuotas;
 use crate::background::{self, Background};
 use crate::cluster::lifecycle::{Lifecycle, LifecycleListener, Registration};
 use crate::cluster::metadata_log::MetadataFetcher;
+use crate::cluster::retention_survey::RetentionSurvey;
 use crate::coordinator::Coordinators;
 use crate::discovery::{Discovery, leader_queries, topic_creation};
 use crate::dispatch::gate::RequestGate;
@@ -101,6 +102,7 @@ pub struct Broker {
 
     pub(crate) lifecycle: Lifecycle,
     pub(crate) metadata_log: Arc<MetadataFetcher>,
+    pub(crate) retention_survey: RetentionSurvey,
     pub(crate) security: Arc<ListenerSecurity>,
     pub(crate) listener_settings: ListenerSettingsUpdater,
     pub(crate) forwarding: Arc<Forwarding>,
@@ -142,6 +144,7 @@ fn new_incarnation_id(entropy: &dyn Entropy) -> IncarnationId {
 fn new_shared(parts: &BrokerParts) -> Shared {
     Shared {
         retention_defaults: parts.config.retention_defaults().into(),
+        surveyed_retention: Swap::from_pointee(None),
         id: parts.config.node_id,
         config: Arc::clone(&parts.config),
         cluster_id: parts
@@ -214,6 +217,7 @@ impl Broker {
             diagnostics: parts.diagnostics,
             gate: RequestGate::default(),
             lifecycle: Lifecycle::new(&shared, &replicas, &metadata_log, &calls, registration),
+            retention_survey: RetentionSurvey::new(&shared, &calls),
             listener_settings: ListenerSettingsUpdater::new(&shared, &security, &calls),
             forwarding: Arc::new(Forwarding::new(&shared, &metadata_log, &calls)),
             discovery,
@@ -400,6 +404,7 @@ impl Broker {
             TimerEvent::Task(Task::OpenLogs) => self.open_deferred_logs(cx),
             TimerEvent::Task(Task::PostponedLogs) => self.open_postponed_logs(cx),
             TimerEvent::Task(Task::Retention) => self.replicas.enforce_retention(cx),
+            TimerEvent::Task(Task::RetentionSurvey) => self.retention_survey.start(self, cx),
             TimerEvent::Task(Task::RemovedLogs) => self.replicas.check_removed_logs(cx),
             TimerEvent::Task(Task::Creation) => topic_creation::retry_creation(&self.discovery, cx),
             TimerEvent::Task(Task::LeaderQueries) => leader_queries::recheck(&self.discovery, cx),
@@ -475,6 +480,7 @@ fn complete_call(
     deliver!(shares);
     deliver!(metadata_log, |listener| listener);
     deliver!(lifecycle, |listener| listener);
+    deliver!(retention_survey, |broker| broker);
     deliver!(forwarding);
     deliver!(discovery);
     deliver!(producer_ids);

@@ -36,6 +36,18 @@ impl Broker {
         (self.coordinators).apply(cx, &image, &delta, &replicas.partitions);
         replicas.send_directory_assignments(cx);
     }
+
+    /// Applies the retention defaults that a survey has found.
+    pub(crate) fn apply_surveyed_retention(&self, cx: &mut Context<'_>) {
+        if self.lifecycle.has_stopped() {
+            return;
+        }
+        let (replicas, image) = (&self.replicas, self.shared.image.load_full());
+        let delta = Delta::of_agreed_retention();
+        replicas.apply_tiering_changes(cx, &image, &delta);
+        replicas.apply(cx, &image, &delta);
+        (self.coordinators).apply(cx, &image, &delta, &replicas.partitions);
+    }
 }
 
 impl MetadataListener for Broker {
@@ -108,7 +120,10 @@ fn apply_metadata(broker: &Broker, cx: &mut Context<'_>, image: Image, delta: &D
             &full_delta
         }
     };
-    shared.warn_of_replaced_retention(&image, delta);
+    shared.agreed_retention(&image).warn_if_unfenced(delta);
+    if !delta.brokers.is_empty() || delta.changes_broker_settings() {
+        broker.retention_survey.schedule(cx);
+    }
     broker.replicas.apply(cx, &image, delta);
     if just_caught_up {
         broker.replicas.forget_expected_ends();

@@ -106,6 +106,16 @@ pub struct Delta {
 }
 
 impl Delta {
+    /// Returns a delta in which only the agreed retention defaults have changed.
+    #[must_use]
+    pub fn of_agreed_retention() -> Self {
+        let keys = BTreeSet::from([AGREED_RETENTION_KEY.into()]);
+        Self {
+            configs: BTreeMap::from([(ConfigResource::internal(), keys)]),
+            ..Self::default()
+        }
+    }
+
     /// Returns whether the cluster-wide default `key` has got a new value in `image`.
     #[must_use]
     pub fn sets_cluster_default(&self, image: &Image, key: &str) -> bool {

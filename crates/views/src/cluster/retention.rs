@@ -15,7 +15,9 @@ pub(super) fn warnings(reports: &BrokerReports) -> Vec<String> {
 }
 
 fn warning(reports: &BrokerReports, key: &str) -> Option<String> {
-    let configured = brokers_by_value(reports, |values| effective_value(values, key));
+    let configured = brokers_by_value(reports, |values| {
+        RetentionDefaults::normalized_value(key, |it| values.get(it).map(String::as_str))
+    });
     let replaced = brokers_by_value(reports, |values| {
         let replaced = RetentionDefaults(values.get(AGREED_RETENTION_KEY)?);
         replaced.get(key).map(str::to_owned)
@@ -55,24 +57,4 @@ fn brokers_by_value(
         let value = if value.is_empty() { "empty" } else { value };
         format!("{value} on {}", humanize::nodes("broker", brokers))
     }))
-}
-
-/// Returns the value of `key` in a form that is equal for equivalent settings.
-fn effective_value(values: &BTreeMap<String, String>, key: &str) -> Option<String> {
-    let limit = |key: &str, unit: i64| {
-        let value: i64 = values.get(key)?.trim().parse().ok()?;
-        Some(value.saturating_mul(unit).max(-1).to_string())
-    };
-    match key {
-        "log.retention.ms" => {
-            let mut units = settings::topic_setting("retention.ms")?.synonyms.iter();
-            units.find_map(|(key, unit)| limit(key, *unit))
-        }
-        "log.cleanup.policy" => {
-            let mut policies = Vec::from_iter(values.get(key)?.split(',').map(str::trim));
-            policies.sort_unstable();
-            Some(policies.join(","))
-        }
-        _ => limit(key, 1),
-    }
 }

@@ -2,7 +2,8 @@
 
 use metadata::AGREED_RETENTION_KEY;
 use scenarios::{
-    BROKER_RESOURCE, Fixture, Layout, TOPIC, TOPIC_RESOURCE, broker_id, describe_configs_request,
+    BROKER_RESOURCE, Fixture, Layout, TOPIC, TOPIC_RESOURCE, alter_configs_request, broker_id,
+    describe_configs_request,
 };
 
 use crate::ledger::{REPLICAS, Setup, recover, setups, start_ledger, stored, write};
@@ -108,19 +109,87 @@ fn higher_limit_applies_to_a_broker_that_has_missed_the_change() {
     }
 }
 
-#[test]
-fn first_value_is_recorded_although_the_files_differ_at_the_upgrade() {
-    let fixture = &mut Fixture::new(Layout::Separate(3), FREQUENT_CLEANUP);
+/// Starts a cluster whose controller records no defaults. Member 1 has the only replica.
+fn start_before_upgrade() -> Fixture {
+    let mut fixture = Fixture::new(Layout::Separate(3), FREQUENT_CLEANUP);
     fixture.cluster.set_previous_release(0, true);
     fixture.start();
     fixture.create_assigned_topic(TOPIC, &[&[broker_id(1).0]], &[]);
-    RECORDS.into_iter().for_each(|it| write(fixture, it));
+    for number in RECORDS {
+        write(&mut fixture, number);
+        fixture.run_for_ms(200);
+    }
     assert_eq!(fixture.image().agreed_retention(), "");
+    fixture
+}
+
+#[test]
+fn first_value_is_recorded_although_the_files_differ_at_the_upgrade() {
+    let fixture = &mut start_before_upgrade();
     restart_with(fixture, 3, "log.retention.ms=1");
     fixture.cluster.set_previous_release(0, false);
     restart_with(fixture, 0, "");
+    assert!((fixture.image().agreed_retention()).contains("log.retention.ms=604800000"));
     move_to(fixture, 3);
     assert_eq!(stored(fixture, 3), RECORDS);
+}
+
+#[test]
+fn wrong_file_deletes_no_records_before_the_controller_is_upgraded() {
+    for (wrong, replaced) in [
+        ("log.retention.ms=1", "log.retention.ms=604800000"),
+        ("log.retention.bytes=1", "log.retention.bytes=-1"),
+        (COMPACT, "log.cleanup.policy="),
+    ] {
+        let fixture = &mut start_before_upgrade();
+        restart_with(fixture, 1, wrong);
+        assert_eq!(stored(fixture, 1), RECORDS, "{wrong}");
+        assert_eq!(replaced_values(fixture, 1), replaced);
+        assert_eq!(replaced_values(fixture, 2), "");
+    }
+}
+
+#[test]
+fn wrong_file_deletes_no_records_while_no_other_broker_responds() {
+    let fixture = &mut start_before_upgrade();
+    fixture.stop_node(2);
+    fixture.stop_node(3);
+    restart_with(fixture, 1, "log.retention.ms=1");
+    assert_eq!(stored(fixture, 1), RECORDS);
+    assert!(replaced_values(fixture, 1).starts_with("log.retention.ms=-1 "));
+    fixture.start_node(2);
+    fixture.run_for_secs(20);
+    assert_eq!(stored(fixture, 1), RECORDS);
+    assert_eq!(replaced_values(fixture, 1), "log.retention.ms=604800000");
+}
+
+#[test]
+fn wrong_value_is_not_recorded_while_a_broker_has_not_reported() {
+    let fixture = &mut start_before_upgrade();
+    fixture.stop_node(3);
+    restart_with(fixture, 1, "log.retention.ms=1");
+    fixture.cluster.set_previous_release(0, false);
+    restart_with(fixture, 0, "");
+    assert_eq!(stored(fixture, 1), RECORDS);
+}
+
+#[test]
+fn lower_limit_of_most_files_applies_before_the_controller_is_upgraded() {
+    let fixture = &mut start_before_upgrade();
+    restart_with(fixture, 1, "log.retention.ms=1");
+    restart_with(fixture, 2, "log.retention.ms=1");
+    assert!(stored(fixture, 1).is_empty());
+}
+
+#[test]
+fn former_dynamic_default_of_other_brokers_is_not_taken_for_their_files() {
+    let fixture = &mut start_before_upgrade();
+    fixture.set_cluster_default("log.retention.ms", "900000");
+    restart_with(fixture, 1, "log.retention.ms=1");
+    let deletion = alter_configs_request((BROKER_RESOURCE, ""), &[("log.retention.ms", None)]);
+    assert_eq!(fixture.send(1, &deletion).responses[0].error_code, 0);
+    fixture.run_for_secs(1);
+    assert_eq!(replaced_values(fixture, 1), "log.retention.ms=604800000");
 }
 
 #[test]

@@ -280,8 +280,12 @@ fn requested_retention(
     image: &Image,
     resource: &DescribeConfigsResource,
 ) -> Option<DescribeConfigsResourceResult> {
-    is_broker_queried_for(resource, AGREED_RETENTION_KEY)
-        .then(|| diagnostic_entry(AGREED_RETENTION_KEY, shared.replaced_retention(image)))
+    is_broker_queried_for(resource, AGREED_RETENTION_KEY).then(|| {
+        diagnostic_entry(
+            AGREED_RETENTION_KEY,
+            shared.agreed_retention(image).replacements(),
+        )
+    })
 }
 
 /// Returns entries for the records that are set aside, if the request contains [`STRAYS_KEY`].
@@ -541,7 +545,7 @@ fn to_response_entry(
 }
 
 /// Returns the code of Kafka's `DescribeConfigsResponse.ConfigSource`.
-fn source_code(source: Source) -> i8 {
+pub(crate) fn source_code(source: Source) -> i8 {
     match source {
         Source::Topic => 1,
         Source::DynamicBroker => 2,

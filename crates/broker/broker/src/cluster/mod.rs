@@ -1,8 +1,9 @@
-//! Cluster membership: registration, heartbeats and controlled shutdown, and replication of the
-//! metadata log.
+//! Cluster membership: registration, heartbeats and controlled shutdown, replication of the
+//! metadata log, and the survey of the other brokers' retention defaults.
 
 pub(crate) mod lifecycle;
 pub(crate) mod metadata_log;
+pub(crate) mod retention_survey;
 
 use settings::BrokerConfig;
 

@@ -76,6 +76,7 @@ impl TimerEvent {
                 Task::OpenLogs
                 | Task::PostponedLogs
                 | Task::Retention
+                | Task::RetentionSurvey
                 | Task::Checkpoint
                 | Task::DirectoryAssignments
                 | Task::Scrub
@@ -120,6 +121,8 @@ pub enum Task {
     PostponedLogs,
     /// Applies retention, removes deleted files and expires producers.
     Retention,
+    /// Asks the other brokers for their retention defaults.
+    RetentionSurvey,
     /// Asks the leaders whether the logs of removed replicas may be deleted.
     RemovedLogs,
     /// Starts the flushes that `flush.ms` requires.

@@ -1,6 +1,7 @@
 //! The runtime that all parts of a broker share: the event context, timers, outgoing requests,
 //! the active controller, dynamic settings and locks.
 
+pub mod agreed_retention;
 pub mod calls;
 pub mod context;
 pub mod controllers;

@@ -26,6 +26,9 @@ pub struct Shared {
     pub config: Arc<BrokerConfig>,
     /// The text of the [`settings::RetentionDefaults`] in `config`.
     pub retention_defaults: Text,
+    /// The text of the defaults that apply while the metadata has no agreed ones. `None` until this
+    /// broker has asked the other brokers for theirs.
+    pub surveyed_retention: Swap<Option<String>>,
     /// Unset while the log directories are new and no controller has reported the cluster ID.
     pub cluster_id: OnceLock<String>,
     /// The ID of the first log directory. It tells this broker's metadata fetches from those of a

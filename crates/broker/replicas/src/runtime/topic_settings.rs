@@ -1,7 +1,7 @@
 //! Resolves dynamic broker and topic settings.
 //!
 //! In order of precedence, a value comes from the topic, this broker's dynamic settings, the
-//! cluster-wide dynamic defaults, or the configuration file. The [`RetentionDefaults`] on which the
+//! cluster-wide dynamic defaults, or the configuration file. The retention defaults on which the
 //! brokers have agreed replace those in the file that would delete more.
 
 use std::sync::Arc;
@@ -13,21 +13,17 @@ use metadata::{Config, ConfigResource, Delta, Image};
 use partition_log::LogConfig;
 use quota_core::AddressLimits;
 use replica_core::{Durability, ReplicaSettings};
-use settings::{BrokerConfig, RETENTION_DEFAULT_KEYS, RetentionDefaults, TopicConfig};
+use settings::{BrokerConfig, TopicConfig};
 
 use crate::partitions::PartitionSettings;
 use crate::runtime::shared::Shared;
 
 impl Shared {
-    /// Returns a lookup function for the settings in `image` that replace those in this broker's
-    /// file.
-    pub fn dynamic_settings<'a>(&'a self, image: &'a Image) -> impl Fn(&str) -> Option<&'a str> {
-        let (stored, agreed) = (self.stored_settings(image), self.agreed_settings(image));
-        move |key| stored(key).or_else(|| agreed(key))
-    }
-
     /// Returns a lookup function for the settings that an operator has stored for this broker.
-    fn stored_settings<'a>(&self, image: &'a Image) -> impl Fn(&str) -> Option<&'a str> + use<'a> {
+    pub fn dynamic_settings<'a>(
+        &self,
+        image: &'a Image,
+    ) -> impl Fn(&str) -> Option<&'a str> + use<'a> {
         let broker_config = image.config(&ConfigResource::broker(self.id));
         let cluster_defaults = image.config(&ConfigResource::all_brokers());
         move |key| {
@@ -38,40 +34,10 @@ impl Shared {
         }
     }
 
-    /// Returns a lookup function for the agreed retention defaults that apply to this broker.
-    fn agreed_settings<'a>(&'a self, image: &'a Image) -> impl Fn(&str) -> Option<&'a str> {
-        let file = RetentionDefaults(self.retention_defaults.as_str());
-        let agreed = Some(RetentionDefaults(image.agreed_retention())).filter(|it| *it != file);
-        move |key| agreed?.replacement(key, file, self.stored_settings(image))
-    }
-
-    /// Returns the text of the agreed retention defaults that replace those in this broker's file.
-    pub fn replaced_retention(&self, image: &Image) -> String {
-        let agreed = self.agreed_settings(image);
-        let keys = RETENTION_DEFAULT_KEYS.into_iter();
-        RetentionDefaults::format(keys.filter_map(|key| Some((key, agreed(key)?))))
-    }
-
-    /// Warns of [`Self::replaced_retention`] when this broker is unfenced. The controller has
-    /// handled its first report by then.
-    pub fn warn_of_replaced_retention(&self, image: &Image, delta: &Delta) {
-        let before = delta.brokers.get(&self.id).map(|it| it.before.as_ref());
-        if before.is_some_and(|it| it.is_none_or(|it| it.fenced))
-            && image.is_active(self.id)
-            && let replaced = self.replaced_retention(image)
-            && !replaced.is_empty()
-        {
-            tracing::warn!(
-                "this broker's file would delete data that the cluster has kept so far: using \
-                 `{replaced}` until all registered brokers have the same values. Run `highwater \
-                 cluster health`"
-            );
-        }
-    }
-
     /// Returns the broker configuration with the dynamic settings in `image` applied.
     pub fn live_config(&self, image: &Image) -> BrokerConfig {
-        self.config.with_dynamic(self.dynamic_settings(image))
+        let agreed = self.agreed_retention(image);
+        self.config.with_dynamic(|key| agreed.dynamic_setting(key))
     }
 
     /// Passes the connection limits to the driver if this broker's registration or any broker
@@ -122,14 +88,14 @@ impl Shared {
 
     /// Returns a topic's effective configuration in `image`.
     pub fn topic_config(&self, image: &Image, topic: &str) -> TopicConfig {
-        let overrides = image.topic_config(topic);
+        let (overrides, agreed) = (image.topic_config(topic), self.agreed_retention(image));
         TopicConfig::resolve(
             |key| {
                 overrides
                     .and_then(|config| config.get(key))
                     .map(|value| &**value)
             },
-            self.dynamic_settings(image),
+            |key| agreed.dynamic_setting(key),
             &self.config,
         )
     }

@@ -7,9 +7,8 @@ use types::BrokerId;
 /// Returns the record that updates the agreed defaults, if any has changed. `reported` returns the
 /// defaults in a broker's file, which are empty if unknown.
 ///
-/// A value is lowered once every registered broker reports it, because one that is down may be the
-/// only one whose file is correct. It is raised once half of them do, because one may have missed
-/// the change.
+/// The first values are recorded once every registered broker has reported. Until then the brokers
+/// ask each other, which also covers those that do not report.
 #[must_use]
 pub fn decide_agreed_retention<'a>(
     image: &'a Image,
@@ -17,23 +16,10 @@ pub fn decide_agreed_retention<'a>(
 ) -> Option<Record> {
     let reports = Vec::from_iter(image.brokers().keys().map(|id| reported(*id)));
     let recorded = RetentionDefaults(image.agreed_retention());
-    let agreed = |key| {
-        let values = || reports.iter().filter_map(move |it| it.get(key));
-        let first = values().next();
-        if values().filter(|it| Some(*it) == first).count() == reports.len() {
-            return first.or(recorded.get(key));
-        }
-        let supporters = |it: &RetentionDefaults<'_>| {
-            let keeps_as_much = |value: &&str| it.safer_than(key, value).is_none();
-            values().filter(keeps_as_much).count()
-        };
-        let supported = (reports.iter()).filter(|it| 2 * supporters(it) >= reports.len());
-        supported.fold(recorded.get(key), |value, it| match value {
-            Some(value) => it.safer_than(key, value).or(Some(value)),
-            None => it.get(key),
-        })
-    };
+    if recorded.0.is_empty() && reports.iter().any(|it| it.0.is_empty()) {
+        return None;
+    }
     let keys = RETENTION_DEFAULT_KEYS.into_iter();
-    let values = keys.filter_map(|key| Some((key, agreed(key)?)));
+    let values = keys.filter_map(|key| Some((key, recorded.next_agreed_value(key, &reports)?)));
     image.agreed_retention_record(RetentionDefaults::format(values))
 }

@@ -1,0 +1,183 @@
+//! Asks the other brokers for their retention defaults while the metadata has no agreed ones.
+//!
+//! Kafka and earlier releases neither report nor record these defaults, but they respond to
+//! DescribeConfigs. A wrong file is most likely in such a cluster, when a broker first runs this
+//! release. Until another broker has responded, this one deletes nothing because of its file.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use environment::Lane;
+use metadata::{ConfigResourceType, Image};
+use protocol::ErrorCode;
+use protocol::messages::describe_configs::{
+    DescribeConfigsRequest, DescribeConfigsResource, DescribeConfigsResult,
+};
+use replicas::locked;
+use replicas::runtime::calls::{CallIds, Calls};
+use replicas::runtime::context::Context;
+use replicas::runtime::deadlines::{Task, TimerEvent};
+use replicas::runtime::shared::Shared;
+use replicas::runtime::sync::Mutex;
+use settings::{RETENTION_DEFAULT_KEYS, RetentionDefaults, Source};
+use types::{BrokerEpoch, BrokerId};
+
+use crate::admin::describe_configs::source_code;
+use crate::broker::Broker;
+
+/// The time before each round of requests. A new cluster records its defaults sooner.
+const DELAY: Duration = Duration::from_secs(2);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// All methods are background work.
+pub(crate) struct RetentionSurvey {
+    shared: Arc<Shared>,
+    pub(crate) calls: Calls<Broker>,
+    /// A leaf lock.
+    state: Mutex<State>,
+}
+
+#[derive(Default)]
+struct State {
+    /// The defaults in each broker's file, which are empty if it has rejected the request. They can
+    /// change only with its epoch.
+    files: BTreeMap<BrokerId, (BrokerEpoch, String)>,
+    /// Whether a round is scheduled or in progress.
+    is_active: bool,
+    requests_in_flight: usize,
+}
+
+impl RetentionSurvey {
+    pub(crate) fn new(shared: &Arc<Shared>, calls: &CallIds) -> Self {
+        Self {
+            shared: Arc::clone(shared),
+            calls: Calls::new(calls.clone(), Arc::clone(shared)),
+            state: Mutex::default(),
+        }
+    }
+
+    /// Schedules a round, unless one is active or the metadata has agreed defaults.
+    pub(crate) fn schedule(&self, cx: &mut Context<'_>) {
+        if self.shared.image.load().agreed_retention().is_empty()
+            && !std::mem::replace(&mut locked(&self.state).is_active, true)
+        {
+            let event = TimerEvent::Task(Task::RetentionSurvey);
+            (self.shared.deadlines).schedule(cx.now.instant + DELAY, event, cx.out);
+        }
+    }
+
+    /// Starts the scheduled round.
+    pub(crate) fn start(&self, broker: &Broker, cx: &mut Context<'_>) {
+        let image = self.shared.image.load();
+        if !image.agreed_retention().is_empty() || broker.lifecycle.has_stopped() {
+            locked(&self.state).is_active = false;
+            return;
+        }
+        let unknown = self.unknown_brokers(&image).into_iter();
+        let targets = Vec::from_iter(unknown.filter_map(|(id, epoch)| {
+            let to = (self.shared).broker_target(&image, id, Lane::Repair, REQUEST_TIMEOUT)?;
+            Some((id, epoch, to))
+        }));
+        locked(&self.state).requests_in_flight = targets.len();
+        if targets.is_empty() {
+            self.finish(broker, cx);
+        }
+        for (id, epoch, to) in targets {
+            self.calls
+                .send(cx, to, request(id), move |broker, cx, response| {
+                    let result = response.ok().and_then(|mut it| it.results.pop());
+                    let file = result.map(|it| (epoch, defaults_in_file(id, &it)));
+                    broker.retention_survey.on_response(broker, cx, id, file);
+                });
+        }
+    }
+
+    /// Returns the other unfenced brokers that have not responded since their start.
+    fn unknown_brokers(&self, image: &Image) -> Vec<(BrokerId, BrokerEpoch)> {
+        let state = locked(&self.state);
+        let others = (image.brokers().values()).filter(|it| it.id != self.shared.id && !it.fenced);
+        let unknown = others.filter(|it| state.files.get(&it.id).map(|it| it.0) != Some(it.epoch));
+        unknown.map(|it| (it.id, it.epoch)).collect()
+    }
+
+    fn on_response(
+        &self,
+        broker: &Broker,
+        cx: &mut Context<'_>,
+        from: BrokerId,
+        file: Option<(BrokerEpoch, String)>,
+    ) {
+        let mut state = locked(&self.state);
+        state.files.extend(file.map(|it| (from, it)));
+        state.requests_in_flight -= 1;
+        if state.requests_in_flight == 0 {
+            drop(state);
+            self.finish(broker, cx);
+        }
+    }
+
+    /// Applies the result of a round, and schedules another one if a response is missing.
+    fn finish(&self, broker: &Broker, cx: &mut Context<'_>) {
+        let image = self.shared.image.load();
+        let agreed = Arc::new(Some(self.agreed_defaults(&image)));
+        if self.shared.surveyed_retention.load_full() != agreed {
+            self.shared.surveyed_retention.store(agreed);
+            self.shared.agreed_retention(&image).warn();
+            broker.apply_surveyed_retention(cx);
+        }
+        locked(&self.state).is_active = false;
+        if !self.unknown_brokers(&image).is_empty() {
+            self.schedule(cx);
+        }
+    }
+
+    /// Returns the defaults that the controller would record if it knew the same files.
+    fn agreed_defaults(&self, image: &Image) -> String {
+        let state = locked(&self.state);
+        let others = || image.brokers().keys().filter(|id| **id != self.shared.id);
+        let known = others().filter_map(|id| state.files.get(id));
+        let mut files = Vec::from_iter(known.map(|it| RetentionDefaults(&it.1)));
+        if files.is_empty() && others().next().is_some() {
+            return RetentionDefaults::UNLIMITED.0.to_owned();
+        }
+        files.push(RetentionDefaults(self.shared.retention_defaults.as_str()));
+        RetentionDefaults::format(RETENTION_DEFAULT_KEYS.into_iter().filter_map(|key| {
+            let files = Vec::from_iter(files.iter().copied().filter(|it| it.get(key).is_some()));
+            Some((key, RetentionDefaults("").next_agreed_value(key, &files)?))
+        }))
+    }
+}
+
+fn request(broker: BrokerId) -> DescribeConfigsRequest {
+    DescribeConfigsRequest {
+        resources: vec![DescribeConfigsResource {
+            resource_type: ConfigResourceType::BROKER.0,
+            resource_name: broker.to_string().into(),
+            configuration_keys: Some(RetentionDefaults::source_keys().map(Into::into).collect()),
+        }],
+        include_synonyms: true,
+        ..DescribeConfigsRequest::default()
+    }
+}
+
+/// Returns the text of the retention defaults that `broker` would have without dynamic settings.
+fn defaults_in_file(broker: BrokerId, result: &DescribeConfigsResult) -> String {
+    if result.error_code != ErrorCode::None.code() {
+        let error = ErrorCode::from_code(result.error_code).map(ErrorCode::name);
+        tracing::warn!(%broker, error,
+            "cannot compare the retention defaults with those of another broker, because it \
+             rejects DescribeConfigs: allow the brokers' principal DESCRIBE_CONFIGS on the \
+             cluster");
+    }
+    let sources = [Source::Static, Source::Default].map(source_code);
+    let setting = |key: &str| {
+        let entry = result.configs.iter().find(|it| it.name.as_str() == key)?;
+        let mut synonyms = entry.synonyms.iter();
+        let found = synonyms.find(|it| it.name == entry.name && sources.contains(&it.source))?;
+        found.value.as_deref()
+    };
+    let keys = RETENTION_DEFAULT_KEYS.into_iter();
+    let value = |key| Some((key, RetentionDefaults::normalized_value(key, setting)?));
+    RetentionDefaults::format(keys.filter_map(value))
+}
