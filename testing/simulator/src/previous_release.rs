@@ -7,10 +7,12 @@ use bytes::Bytes;
 use codec::{Frame, Text};
 use controller::Controller;
 use environment::{ConnectionInfo, Event, Node, Output, Reply, RequestId};
-use protocol::messages::api_versions::ApiVersionsRequest;
+use protocol::messages::api_versions::{ApiVersionsRequest, ApiVersionsResponse};
 use protocol::messages::broker_heartbeat::BrokerHeartbeatRequest;
 use protocol::messages::broker_registration::BrokerRegistrationRequest;
-use protocol::messages::offset_for_leader_epoch::OffsetForLeaderEpochRequest;
+use protocol::messages::offset_for_leader_epoch::{
+    OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse,
+};
 use protocol::{
     ApiKey, Request, decode_request_header, decode_response, encode_request, encode_response,
 };
@@ -58,12 +60,12 @@ impl PreviousReleaseNode {
     fn rewrite_responses(&self, out: &mut [Output]) {
         for output in out {
             if let Output::Reply(id, Reply::Now(frame)) = output {
-                self.rewrite_response(*id, frame);
+                self.rewrite_if_pending(*id, frame);
             }
         }
     }
 
-    fn rewrite_response(&self, id: RequestId, frame: &mut Frame) {
+    fn rewrite_if_pending(&self, id: RequestId, frame: &mut Frame) {
         let mut pending = self.pending.lock().unwrap_or_else(PoisonError::into_inner);
         let entry = pending
             .range((id, i16::MIN)..=(id, i16::MAX))
@@ -71,17 +73,7 @@ impl PreviousReleaseNode {
             .copied();
         let Some((id, version)) = entry else { return };
         pending.remove(&(id, version));
-        let bytes = frame.clone().into_bytes().expect("in memory");
-        let (correlation_id, mut response) = decode_response::<ApiVersionsRequest>(version, bytes)
-            .expect("the node's response is valid");
-        for api in &mut response.api_keys {
-            let limit = MAX_VERSIONS
-                .iter()
-                .find(|(key, _)| key.code() == api.api_key);
-            api.max_version = limit.map_or(api.max_version, |(_, highest)| *highest);
-        }
-        *frame = encode_response(ApiKey::ApiVersions, version, correlation_id, &response)
-            .expect("a decoded response can be encoded");
+        rewrite_response::<ApiVersionsRequest>(version, frame, lower_versions);
     }
 }
 
@@ -102,20 +94,26 @@ fn strip_log_check(request: &mut OffsetForLeaderEpochRequest) {
 }
 
 /// Removes the tagged log start offsets from an `OffsetForLeaderEpoch` response.
-fn strip_log_starts(version: i16, frame: &mut Frame) {
-    let bytes = frame.clone().into_bytes().expect("in memory");
-    let (correlation_id, mut response) =
-        decode_response::<OffsetForLeaderEpochRequest>(version, bytes).expect("a valid response");
+fn strip_log_starts(response: &mut OffsetForLeaderEpochResponse) {
     for partition in response.topics.iter_mut().flat_map(|it| &mut it.partitions) {
         partition.log_start_offset = 0;
     }
-    *frame = encode_response(
-        ApiKey::OffsetForLeaderEpoch,
-        version,
-        correlation_id,
-        &response,
-    )
-    .expect("a decoded response can be encoded");
+}
+
+fn lower_versions(response: &mut ApiVersionsResponse) {
+    for api in &mut response.api_keys {
+        let limit = (MAX_VERSIONS.iter()).find(|(key, _)| key.code() == api.api_key);
+        api.max_version = limit.map_or(api.max_version, |(_, highest)| *highest);
+    }
+}
+
+fn rewrite_response<R: Request>(version: i16, frame: &mut Frame, change: fn(&mut R::Response)) {
+    let bytes = frame.clone().into_bytes().expect("in memory");
+    let (correlation_id, mut response) =
+        decode_response::<R>(version, bytes).expect("a valid response");
+    change(&mut response);
+    *frame = encode_response(R::KEY, version, correlation_id, &response)
+        .expect("a decoded response can be encoded");
 }
 
 fn rewrite_request<R: Request>(frame: Bytes, change: impl Fn(&mut R)) -> Bytes {
@@ -163,7 +161,11 @@ impl Node for PreviousReleaseNode {
                 let request = rewrite_request(request, strip_log_check);
                 let mut reply = self.node.handle(now, from, id, request, out);
                 if let Reply::Now(frame) = &mut reply {
-                    strip_log_starts(version, frame);
+                    rewrite_response::<OffsetForLeaderEpochRequest>(
+                        version,
+                        frame,
+                        strip_log_starts,
+                    );
                 }
                 return reply;
             }
@@ -177,7 +179,7 @@ impl Node for PreviousReleaseNode {
         }
         let mut reply = self.node.handle(now, from, id, request, out);
         if let Reply::Now(frame) = &mut reply {
-            self.rewrite_response(id, frame);
+            self.rewrite_if_pending(id, frame);
         }
         self.rewrite_responses(out);
         reply
