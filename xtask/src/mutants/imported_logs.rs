@@ -160,7 +160,7 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
                 "if !MUTATED { flush_list(self.rewrite_segment_list()?)?; }",
             )],
         }],
-        test("logs", "supersede_the_new_markers"),
+        test("logs", "accepted_rest_of_repaired_gap"),
     ),
     (
         &[Mutant {

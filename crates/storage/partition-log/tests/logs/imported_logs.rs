@@ -94,6 +94,8 @@ fn accepted_rest_of_repaired_gap_is_not_lost_after_machine_crash() {
         assert!(accept(log, repair.offsets().end..gap.end));
         fixture.disk.sync_dir(&log_path()).unwrap();
         fixture.crash_machine(&mut Rng::new(seed));
+        // The list of skipped gaps is only a hint, so the segment list must explain the gap too.
+        remove_files(fixture, "skipped-gaps");
         fixture.open();
         assert_eq!(
             fixture.log().confirmed_corrupt_ranges().next(),
