@@ -18,10 +18,11 @@ type Experiment = fn(&BrokerKind, &BrokerKind, &Clients) -> Result<Vec<Outcome>,
 
 /// Name of the only experiment that may fail.
 const OPTIONAL_EXPERIMENT: &str = "under our controller";
-const EXPERIMENTS: [(&str, Experiment); 5] = [
+const EXPERIMENTS: [(&str, Experiment); 6] = [
     ("among Java brokers", interop::in_kafka_cluster),
     (OPTIONAL_EXPERIMENT, interop::in_highwater_cluster),
     ("imported gaps", interop::import_gaps),
+    ("wrong retention", interop::keep_retention_of_kafka),
     ("live groups", interop::move_live_groups),
     ("all group types", interop::move_all_groups),
 ];

@@ -5,6 +5,7 @@ mod all_groups;
 mod imported_gaps;
 mod live_groups;
 mod lost_log;
+mod wrong_retention;
 
 use std::time::Duration;
 
@@ -18,6 +19,7 @@ use crate::report::Outcome;
 pub use all_groups::move_all_groups;
 pub use imported_gaps::import_gaps;
 pub use live_groups::move_live_groups;
+pub use wrong_retention::keep_retention_of_kafka;
 
 const TOPIC: &str = "shared";
 /// ID of the Highwater broker in the Kafka cluster.
