@@ -148,4 +148,15 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         }],
         test("clusters", "former_dynamic_default"),
     ),
+    (
+        &[Mutant {
+            name: "retention defaults: the first broker decides for a new cluster",
+            edits: &[edit(
+                "controller/controller-core/src/brokers/retention.rs",
+                "match image.topics().is_empty()",
+                "match !MUTATED && image.topics().is_empty()",
+            )],
+        }],
+        test("clusters", "higher_limit_of_the_first_broker"),
+    ),
 ];

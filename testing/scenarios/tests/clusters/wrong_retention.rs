@@ -230,3 +230,14 @@ fn first_broker_of_new_cluster_does_not_decide_alone() {
     fixture.run_for_secs(20);
     assert_eq!(stored(fixture, 1), [0, 1, 2]);
 }
+
+#[test]
+fn higher_limit_of_the_first_broker_is_not_kept_for_a_new_cluster() {
+    let fixture = &mut Fixture::new(Layout::Separate(3), "");
+    fixture.cluster.configure(1, "log.retention.ms=-1");
+    for member in 0..4 {
+        fixture.start_node(member);
+        fixture.run_for_secs(5);
+    }
+    assert_eq!(replaced_values(fixture, 2), "");
+}

@@ -15,7 +15,11 @@ pub fn decide_agreed_retention<'a>(
     reported: impl Fn(BrokerId) -> RetentionDefaults<'a>,
 ) -> Option<Record> {
     let reports = Vec::from_iter(image.brokers().keys().map(|id| reported(*id)));
-    let recorded = RetentionDefaults(image.agreed_retention());
+    // Without topics there is nothing to protect, so the first broker does not decide for all.
+    let recorded = match image.topics().is_empty() {
+        true => RetentionDefaults(""),
+        false => RetentionDefaults(image.agreed_retention()),
+    };
     if recorded.0.is_empty() && reports.iter().any(|it| it.0.is_empty()) {
         return None;
     }
