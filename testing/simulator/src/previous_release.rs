@@ -93,10 +93,10 @@ fn strip_log_check(request: &mut OffsetForLeaderEpochRequest) {
     }
 }
 
-/// Removes the tagged log start offsets from an `OffsetForLeaderEpoch` response.
+/// Removes the tagged log start offsets and purges from an `OffsetForLeaderEpoch` response.
 fn strip_log_starts(response: &mut OffsetForLeaderEpochResponse) {
     for partition in response.topics.iter_mut().flat_map(|it| &mut it.partitions) {
-        partition.log_start_offset = 0;
+        (partition.log_start_offset, partition.starts_after_purge) = (-1, false);
     }
 }
 

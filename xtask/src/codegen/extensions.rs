@@ -110,11 +110,12 @@ const GAP_FIELDS: &str = "      FollowsSkippedGap bool 12+ tag=18519@12+ ignorab
       StartsAfterPurge bool 12+ tag=18521@12+ ignorable
 ";
 
-const EPOCH_END_FIELDS: &str = "      LogStartOffset int64 4+ tag=18519@4+ ignorable
+const EPOCH_END_FIELDS: &str = "      LogStartOffset int64 4+ tag=18519@4+ default=-1 ignorable
       Sizes []RangeSize 4+ tag=18520@4+ ignorable
         StartOffset int64 4+
         EndOffset int64 4+
         Bytes int64 4+
+      StartsAfterPurge bool 4+ tag=18521@4+ ignorable
 ";
 
 /// The APIs in which controllers compare their logs, with their first flexible versions.

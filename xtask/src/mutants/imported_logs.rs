@@ -420,8 +420,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "imported logs: a restart deletes the records before the start of the leader",
             edits: &[edit(
                 "broker/replicas/src/partitions/divergence.rs",
-                "&& self.log.keeps_start_offset()",
-                "&& self.log.keeps_start_offset() && !MUTATED",
+                "&& self.ignored_log_start().is_some()",
+                "&& self.ignored_log_start().is_some() && !MUTATED",
             )],
         }],
         test("clusters", "compacted_follower_reports_and_keeps"),
@@ -470,60 +470,5 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             )],
         }],
         test("clusters", "until_a_leader_returns_sizes"),
-    ),
-    (
-        &[Mutant {
-            name: "imported logs: a follower ignores a purge",
-            edits: &[edit(
-                "broker/replicas/src/partitions/start_offsets.rs",
-                "fetched.starts_after_purge ||",
-                "!MUTATED && fetched.starts_after_purge ||",
-            )],
-        }],
-        test("clusters", "has_missed_a_purge"),
-    ),
-    (
-        &[Mutant {
-            name: "imported logs: any deletion counts as a purge",
-            edits: &[edit(
-                "broker/replicas/src/runtime/topic_settings.rs",
-                "&& is_policy_shared",
-                "&& (is_policy_shared || MUTATED)",
-            )],
-        }],
-        test("clusters", "policy_of_its_leader_is_corrected"),
-    ),
-    (
-        &[Mutant {
-            name: "imported logs: a later start is not reported",
-            edits: &[edit(
-                "broker/replicas/src/partitions/start_offsets.rs",
-                "|| lacks_records",
-                "|| lacks_records && !MUTATED",
-            )],
-        }],
-        test("clusters", "lacks_the_oldest_records_is_named"),
-    ),
-    (
-        &[Mutant {
-            name: "imported logs: a running follower's earlier start is deleted",
-            edits: &[edit(
-                "broker/replicas/src/partitions/assignments.rs",
-                "match starts_earlier",
-                "match starts_earlier && !MUTATED",
-            )],
-        }],
-        test("clusters", "earlier_start_outlasts"),
-    ),
-    (
-        &[Mutant {
-            name: "imported logs: a stopped follower's earlier start expires",
-            edits: &[edit(
-                "broker/replicas/src/partitions/removal.rs",
-                "true => removal.required_start",
-                "true => !MUTATED && removal.required_start",
-            )],
-        }],
-        test("clusters", "earlier_start_outlasts"),
     ),
 ];

@@ -37,6 +37,7 @@ mod returning_files;
 mod rewinds;
 mod search;
 mod share_and_streams;
+mod start_offsets;
 mod startup_state;
 mod substitutes;
 mod surviving_copies;

@@ -187,13 +187,6 @@ impl PartitionLog {
         self.config.only_compacted && !self.was_start_advanced
     }
 
-    /// Returns whether this log ignores a leader's higher log start offset. If it was never
-    /// compacted, the topic probably had the `delete` policy until recently.
-    #[must_use]
-    pub fn keeps_start_offset(&self) -> bool {
-        self.must_start_with_first_record() && self.was_cleaned()
-    }
-
     /// Records that the log start offset was advanced deliberately. Logs that were never compacted
     /// need no marker. Disk-full errors are ignored, because they must not block a deletion that
     /// frees space.

@@ -39,6 +39,12 @@ impl PartitionLog {
         self.previous_segments.len() > 1
     }
 
+    /// Returns the base offset of the first previous segment.
+    #[must_use]
+    pub fn previous_start(&self) -> Option<Offset> {
+        self.previous_segments.first().copied()
+    }
+
     /// Returns the offset below which current segments must be kept as previous segments. If an
     /// unfinished copy is restarted, the existing previous segments already cover the higher
     /// offsets.
@@ -49,7 +55,7 @@ impl PartitionLog {
             created.context(|| format!("creating {}", path.display()))?;
             self.previous_segments.push(self.log_end);
         }
-        Ok(self.previous_segments.first().copied().unwrap_or_default())
+        Ok(self.previous_start().unwrap_or_default())
     }
 
     /// Keeps a segment that was just removed from the log as a previous segment.

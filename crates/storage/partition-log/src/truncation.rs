@@ -489,7 +489,9 @@ impl PartitionLog {
         self.publish_state(LogState::Open);
         self.remove_obsolete_remote_marker()?;
         self.unlist_deleted_segments()?;
-        self.record_purge()?;
+        if self.config.is_delete_policy_shared {
+            self.record_purge()?;
+        }
         self.record_start_advanced()
     }
 }

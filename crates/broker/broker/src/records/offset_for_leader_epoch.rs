@@ -202,6 +202,7 @@ fn end_of_epoch(
             leader_epoch: epoch_end.epoch.0,
             end_offset: epoch_end.end_offset.0,
             log_start_offset: hosted.log.log_start_offset().0,
+            starts_after_purge: hosted.log.starts_after_purge(),
             ..EpochEndOffset::default()
         },
         Ok(None) => undefined_end_offset(requested, ErrorCode::None),

@@ -5,27 +5,34 @@
 
 use std::collections::BTreeMap;
 
-use codec::Text;
 use environment::CallError;
-use protocol::ErrorCode;
-use protocol::messages::list_offsets::{
-    ListOffsetsPartition, ListOffsetsRequest, ListOffsetsResponse, ListOffsetsTopic,
-};
+use protocol::messages::list_offsets::ListOffsetsResponse;
 use protocol::offset_timestamps::{EARLIEST, LATEST};
 use replica_core::FetchRejection;
-use types::{Offset, PartitionIndex};
+use types::Offset;
 
 use super::response::rejected_fetch;
 use super::{PartitionKey, RequestedPosition, SessionId};
 use crate::Replicas;
+use crate::partitions::RejectedFetch;
 use crate::runtime::calls::{LANE_CONTROL, Target};
 use crate::runtime::context::Context;
+use crate::runtime::offsets_request::{offsets_by_key, offsets_request};
+
+/// A partition whose fetch offset was out of range.
+#[derive(Debug)]
+pub(super) struct OutOfRange {
+    pub(super) key: PartitionKey,
+    pub(super) requested: RequestedPosition,
+    /// See [`crate::partitions::ReadOutcome::starts_after_purge`].
+    pub(super) starts_after_purge: bool,
+}
 
 /// A query for the partitions whose fetch offset was out of range.
 #[derive(Debug)]
 struct LogRangeQuery {
     id: SessionId,
-    partitions: Vec<(PartitionKey, RequestedPosition)>,
+    partitions: Vec<OutOfRange>,
     /// The leader's log end offsets, once the first response has arrived.
     end_offsets: Option<BTreeMap<PartitionKey, Offset>>,
 }
@@ -36,10 +43,10 @@ impl Replicas {
         &self,
         cx: &mut Context<'_>,
         id: SessionId,
-        partitions: Vec<(PartitionKey, RequestedPosition)>,
+        partitions: Vec<OutOfRange>,
     ) {
-        for (key, requested) in &partitions {
-            self.pause_following(cx, (id, *key), requested);
+        for partition in &partitions {
+            self.pause_following(cx, (id, partition.key), &partition.requested);
         }
         self.send_list_offsets(
             cx,
@@ -61,32 +68,8 @@ impl Replicas {
         } else {
             EARLIEST
         };
-        let mut topics: Vec<ListOffsetsTopic> = Vec::new();
-        for ((topic, partition), requested) in &query.partitions {
-            let Some(topic) = image.topics().by_id(*topic) else {
-                continue;
-            };
-            let partition = ListOffsetsPartition {
-                partition_index: partition.0,
-                current_leader_epoch: requested.leader_epoch.0,
-                timestamp,
-            };
-            match topics
-                .last_mut()
-                .filter(|last| *last.name == *topic.name.as_str())
-            {
-                Some(last) => last.partitions.push(partition),
-                None => topics.push(ListOffsetsTopic {
-                    name: Text::from(topic.name.as_str()),
-                    partitions: vec![partition],
-                }),
-            }
-        }
-        let request = ListOffsetsRequest {
-            replica_id: self.shared.id.0,
-            topics,
-            ..ListOffsetsRequest::default()
-        };
+        let partitions = (query.partitions.iter()).map(|it| (it.key, it.requested.leader_epoch));
+        let request = offsets_request(&image, self.shared.id, timestamp, partitions);
         let to = Target {
             node: query.id.leader,
             endpoint,
@@ -113,7 +96,7 @@ impl Replicas {
     ) {
         // On failure, the fetch is retried after its backoff and triggers a new query.
         let Ok(response) = result else { return };
-        let offsets = self.offsets_by_key(&response);
+        let offsets = offsets_by_key(&self.shared.image.load(), &response);
         let LogRangeQuery {
             id,
             partitions,
@@ -130,7 +113,12 @@ impl Replicas {
                 },
             );
         };
-        for (key, requested) in partitions {
+        for OutOfRange {
+            key,
+            requested,
+            starts_after_purge,
+        } in partitions
+        {
             let (Some(&leader_log_start), Some(&leader_log_end)) =
                 (offsets.get(&key), ends.get(&key))
             else {
@@ -153,7 +141,10 @@ impl Replicas {
             let elections = self.losses.elections(key.0, key.1);
             let outcome = hosted.apply_fetch_rejection(
                 cx.now,
-                rejected_fetch(&requested, rejection),
+                RejectedFetch {
+                    starts_after_purge,
+                    ..rejected_fetch(&requested, rejection)
+                },
                 elections,
                 generations,
                 &mut cx.effects,
@@ -161,23 +152,5 @@ impl Replicas {
             self.apply_fetch_outcome(cx, &hosted, (id, key), &requested, outcome);
         }
         self.send_fetch(cx, id);
-    }
-
-    fn offsets_by_key(&self, response: &ListOffsetsResponse) -> BTreeMap<PartitionKey, Offset> {
-        let image = self.shared.image.load();
-        let mut offsets = BTreeMap::new();
-        for topic in &response.topics {
-            let Some(id) = image.topics().id_of(&topic.name) else {
-                continue;
-            };
-            for partition in &topic.partitions {
-                let is_ok = ErrorCode::from_code(partition.error_code) == Some(ErrorCode::None);
-                if is_ok && partition.offset >= 0 {
-                    let key = (id, PartitionIndex(partition.partition_index));
-                    offsets.insert(key, Offset(partition.offset));
-                }
-            }
-        }
-        offsets
     }
 }

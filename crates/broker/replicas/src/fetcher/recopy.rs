@@ -113,8 +113,8 @@ impl Replicas {
         is_incomplete
     }
 
-    /// Sets the segments from before a copy aside after an unclean election, or deletes them to
-    /// make room for the copy if two other replicas can repair each other.
+    /// Sets the segments from before a copy aside if the leader may lack their records, or deletes
+    /// them to make room for the copy if two other replicas can repair each other.
     fn release_old_segments(
         &self,
         now: Now,
@@ -133,6 +133,7 @@ impl Replicas {
         if intact_copies >= 2
             && state.log.is_incomplete()
             && !state.log.has_older_segment()
+            && !state.may_need_previous_segments()
             && elections.last_unclean <= state.copy.epoch
         {
             state.log.drop_previous_below(Offset::MAX, now)?;

@@ -10,6 +10,7 @@ use records::{Batch, BatchError};
 use replica_core::{DivergingEpoch, FetchRejection};
 use types::{LeaderEpoch, Offset, PartitionIndex};
 
+use super::offsets::OutOfRange;
 use super::{PartitionKey, RequestedPosition, SentFetch, Session, SessionId};
 use crate::Replicas;
 use crate::fetcher::throttles::is_in_sync;
@@ -138,7 +139,11 @@ impl Replicas {
                     continue;
                 };
                 if ErrorCode::from_code(data.error_code) == Some(ErrorCode::OffsetOutOfRange) {
-                    out_of_range.push((key, position));
+                    out_of_range.push(OutOfRange {
+                        key,
+                        requested: position,
+                        starts_after_purge: data.starts_after_purge,
+                    });
                     continue;
                 }
                 let bytes = data.records.as_ref().map_or(0, Records::len);
@@ -354,6 +359,7 @@ pub(super) fn rejected_fetch(
         fetch_epoch: requested.leader_epoch,
         fetch_offset: requested.offset,
         rejection,
+        starts_after_purge: false,
     }
 }
 

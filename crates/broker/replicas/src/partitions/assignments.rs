@@ -338,11 +338,9 @@ impl Replicas {
         let state = hosted.lock();
         let at = cx.now.instant + state.log.config().file_delete_delay_ms;
         let high_watermark = state.replica.offsets().high_watermark;
-        // A Kafka leader omits its log start offset when it confirms a removal.
-        let starts_earlier = state.ignored_log_start().is_some();
         drop(state);
         // The leader may not know yet that this replica has the only copy of a remote segment.
-        let disposal = match starts_earlier || self.lacks_remote_records(&hosted) {
+        let disposal = match self.lacks_remote_records(&hosted) {
             true => Disposal::Keep,
             false => Disposal::DeleteAt(at),
         };

@@ -112,10 +112,12 @@ impl PartitionState {
     }
 
     /// Compares the log with the leader's after an append, and returns the log start offset that
-    /// this replica adopts.
+    /// this replica adopts. A log that `was_empty` had no records of its own to keep, although its
+    /// first batch may start before the leader's log.
     pub(super) fn compare_with_leader(
         &mut self,
         fetched: &FetchedData,
+        was_empty: bool,
     ) -> Result<Offset, LogError> {
         let local_start = self.log.log_start_offset();
         let starts_later = (Offset::ZERO..local_start).contains(&fetched.log_start);
@@ -133,7 +135,7 @@ impl PartitionState {
         if starts_later && self.log.must_start_with_first_record() {
             self.completeness = Completeness::Differs(CopyReason::MissingRecords);
         }
-        if self.adopts_log_start(fetched) {
+        if was_empty || self.adopts_log_start(fetched.leader_start()) {
             return Ok(fetched.log_start);
         }
         // Records that are missing here cannot be kept.

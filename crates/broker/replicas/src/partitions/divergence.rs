@@ -85,16 +85,17 @@ impl PartitionState {
         };
         let cause = self.classify_tail(offset, elections)?;
         let start = self.log.local_start_offset();
-        // The leader has lost these records, or has deleted them by the wrong policy.
-        if matches!(action, FollowerAction::Restart(_))
-            && start < offset.min(self.log.log_end_offset())
-            && self.log.keeps_start_offset()
+        let is_restart = matches!(action, FollowerAction::Restart(_));
+        // The log is about to be emptied, and the leader lacks its oldest records.
+        if (is_restart || offset < self.log.cleaned_end())
+            && start < self.log.log_end_offset()
+            && self.ignored_log_start().is_some()
             && !self.is_incomplete()
         {
             return Ok(Some((start, TailCause::LostElection)));
         }
         // The leader may have deleted other records with these offsets.
-        if matches!(action, FollowerAction::Restart(_))
+        if is_restart
             && start < self.log.log_end_offset()
             && self.predates_unclean_election(elections)?
         {

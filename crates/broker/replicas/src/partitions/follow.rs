@@ -16,6 +16,7 @@ use replica_core::{
 use types::{BrokerId, LeaderEpoch, Now, Offset};
 
 use super::divergence::TailStatus;
+use super::start_offsets::LeaderStart;
 use super::{HostedPartition, PartitionState};
 use crate::monitoring::losses::{Elections, Loss};
 use crate::runtime::context::Effects;
@@ -73,6 +74,13 @@ pub(crate) struct FetchedData {
 }
 
 impl FetchedData {
+    pub(super) fn leader_start(&self) -> LeaderStart {
+        LeaderStart {
+            offset: self.log_start,
+            is_purge: self.starts_after_purge,
+        }
+    }
+
     /// Returns the end of the skipped gap before the batches, if there is one.
     pub(super) fn skipped_gap_end(&self) -> Option<Offset> {
         let first = self.batches.first().filter(|_| self.follows_skipped_gap);
@@ -107,6 +115,8 @@ pub(crate) struct RejectedFetch {
     pub(crate) fetch_epoch: LeaderEpoch,
     pub(crate) fetch_offset: Offset,
     pub(crate) rejection: FetchRejection,
+    /// See [`super::ReadOutcome::starts_after_purge`].
+    pub(crate) starts_after_purge: bool,
 }
 
 /// The result of applying a fetch response to a partition.
@@ -196,7 +206,17 @@ impl HostedPartition {
                 fetch_epoch,
                 fetch_offset,
                 rejection,
+                starts_after_purge,
             } = rejected;
+            if let FetchRejection::OffsetOutOfRange {
+                leader_log_start, ..
+            } = rejection
+            {
+                hosted.compare_start_offsets(LeaderStart {
+                    offset: leader_log_start,
+                    is_purge: starts_after_purge,
+                });
+            }
             let action = hosted.log.epochs().map(|epochs| {
                 let replica = &mut hosted.replica;
                 replica.decide_on_fetch_rejection(fetch_epoch, fetch_offset, rejection, epochs)
@@ -337,7 +357,7 @@ impl PartitionState {
         brokers: &dyn BrokerView,
         replica_effects: &mut ReplicaEffects,
     ) -> Result<ActionResult, LogError> {
-        self.compare_start_offsets(fetched);
+        self.compare_start_offsets(fetched.leader_start());
         let first_offset = fetched
             .batches
             .first()
@@ -391,14 +411,13 @@ impl PartitionState {
         };
         self.explain_gaps(fetched.skipped_gap_end().unwrap_or(end_before), fetched)?;
         self.release_previous_segments(now, fetched, elections.last_unclean)?;
-        let log_start = self.compare_with_leader(fetched)?;
+        let log_start = self.compare_with_leader(fetched, start_before == end_before)?;
         replica_effects.high_watermark = self
             .replica
             .on_leader_watermark(fetched.high_watermark, log_start);
-        let log_start = self.replica.offsets().log_start;
-        self.log.advance_log_start(log_start, now)?;
+        self.apply_log_start(fetched.leader_start(), now)?;
         match rejection {
-            Some(error) if log_start == start_before => Err(error),
+            Some(error) if self.log.log_start_offset() == start_before => Err(error),
             // The next fetch must report a new log start offset, because DeleteRecords waits for
             // it.
             _ => Ok(ActionResult::Done(None)),

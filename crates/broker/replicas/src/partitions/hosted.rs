@@ -345,6 +345,7 @@ impl HostedPartition {
                     .replica
                     .advance_log_start(hosted.log.log_start_offset());
             }
+            applied = applied.and(hosted.reconsider_log_start(now));
             let replica_effects =
                 hosted
                     .replica

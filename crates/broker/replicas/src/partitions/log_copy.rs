@@ -12,7 +12,12 @@ pub(crate) struct LogCopy {
     pub(crate) epoch: LeaderEpoch,
     /// The offset from which the old records are set aside already.
     set_aside_from: Offset,
-    /// Whether the old segments must be set aside, because of an unclean election during the copy.
+    /// The offset of the first old record, or zero if that is unknown.
+    old_start: Offset,
+    /// Whether a response has shown where the leader's log starts.
+    has_seen_leader_start: bool,
+    /// Whether the old segments must be set aside: there was an unclean election during the copy,
+    /// or the leader lacks their oldest records.
     pub(super) is_interrupted: bool,
     /// Whether the replica is leaving the ISR for a copy, on the assumption that enough others
     /// stay.
@@ -29,6 +34,8 @@ impl LogCopy {
         Self {
             epoch: log.read_copy_epoch().unwrap_or(LeaderEpoch::NONE),
             set_aside_from: Offset::MAX,
+            old_start: Offset::ZERO,
+            has_seen_leader_start: false,
             is_interrupted: false,
             is_leaving_isr: false,
             has_successor: false,
@@ -43,20 +50,38 @@ impl PartitionState {
         self.copy.epoch = self.replica.leader_epoch();
         self.copy.set_aside_from = set_aside_from;
         self.copy.is_leaving_isr = false;
+        self.copy.has_seen_leader_start = false;
+        if !self.log.has_previous_records() {
+            self.copy.old_start = self.log.missing_prefix_end();
+        }
         self.log.begin_copy(self.copy.epoch, now)
+    }
+
+    /// Returns whether the old segments may have records before the leader's that must be kept.
+    pub(crate) fn may_need_previous_segments(&self) -> bool {
+        self.log.config().only_compacted && !self.copy.has_seen_leader_start
     }
 
     /// Deletes the old segments that a full copy keeps as a backup, once the leader has sent their
     /// records again. After an unclean election they are kept, because the leader may have
-    /// different records at those offsets.
+    /// different records at those offsets. So are those that start before a leader whose log start
+    /// offset this replica would not have adopted.
     pub(super) fn release_previous_segments(
         &mut self,
         now: Now,
         fetched: &FetchedData,
         last_unclean: LeaderEpoch,
     ) -> Result<(), LogError> {
-        self.copy.is_interrupted =
-            last_unclean > self.copy.epoch && self.log.has_previous_records();
+        let old_start = self
+            .log
+            .previous_start()
+            .unwrap_or_default()
+            .max(self.copy.old_start);
+        let lacks_oldest_records =
+            old_start < fetched.log_start && !self.adopts_log_start(fetched.leader_start());
+        self.copy.has_seen_leader_start = true;
+        self.copy.is_interrupted = self.log.has_previous_records()
+            && (last_unclean > self.copy.epoch || lacks_oldest_records);
         if self.copy.is_interrupted {
             return Ok(());
         }
@@ -75,14 +100,14 @@ impl PartitionState {
         self.log.drop_previous_below(below, now)
     }
 
-    /// Sets the old segments aside if an unclean election has interrupted their copy (blocking).
+    /// Sets the old segments aside if the leader may lack their records (blocking).
     pub(crate) fn set_interrupted_copy_aside(&mut self, now: Now) -> Result<(), LogError> {
         if self.copy.is_interrupted
             && let Some(path) = self.log.set_aside_previous_segments(now)?
         {
             tracing::error!(
-                name: "an unclean election interrupted a copy", partition = %self.log.partition(),
-                "the new leader may lack records that this replica had before it was copied again: \
+                name: "a leader lacks the old records of a copy", partition = %self.log.partition(),
+                "the leader may lack records that this replica had before it was copied again: \
                  read them with `highwater storage strays read {}`", path.display()
             );
         }

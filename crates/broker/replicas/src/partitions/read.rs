@@ -76,8 +76,7 @@ pub struct ReadOutcome {
     pub follows_skipped_gap: bool,
     /// Whether the topic is no longer compacted, but was. Only followers get this.
     pub was_compacted: bool,
-    /// Whether the operator has deleted the records before this compact-only log. Only followers
-    /// get this.
+    /// See [`partition_log::PartitionLog::starts_after_purge`]. Only followers get this.
     pub starts_after_purge: bool,
 }
 
@@ -243,9 +242,7 @@ impl PartitionState {
             was_compacted: is_follower
                 && self.log.topic_was_compacted()
                 && !self.log.config().compacted,
-            starts_after_purge: is_follower
-                && self.log.config().only_compacted
-                && self.log.starts_after_purge(),
+            starts_after_purge: is_follower && self.log.starts_after_purge(),
             ..self.build_outcome(read.records, None, read.aborted)
         })
     }

@@ -6,6 +6,8 @@
 //! is not smaller because of gaps. Meanwhile heartbeats list it, so that the controller can recall
 //! it for an election.
 
+mod requests;
+
 use std::collections::btree_map::{Entry, OccupiedEntry};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -18,30 +20,25 @@ use metadata::Image;
 use partition_log::{Disposal, LogError, PartitionLog, PendingRemoval, SizeDifference, Stray};
 use protocol::ErrorCode;
 use protocol::messages::broker_heartbeat::RemovedLogsTopic;
-use protocol::messages::offset_for_leader_epoch::{
-    EpochEndOffset, OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse,
-    OffsetForLeaderPartition,
-};
+use protocol::messages::offset_for_leader_epoch::EpochEndOffset;
 use types::{BrokerId, Instant, LeaderEpoch, Now, Offset, TopicId};
 
 use super::size_comparison::leader_sizes;
 use crate::disks::checkpoints::on_checkpoint_error;
 use crate::monitoring::losses::Elections;
-use crate::runtime::calls::LANE_REPAIR;
 use crate::runtime::context::Context;
 use crate::runtime::deadlines::{Task, TimerEvent};
-use crate::runtime::epoch_request::epoch_request;
 use crate::runtime::offload::SerialQueue;
 use crate::runtime::sync::Mutex;
 use crate::{PartitionKey, Replicas, locked};
 
-/// The leader lists a directory for each partition of a request.
-const PARTITIONS_PER_REQUEST_MAX: usize = 20;
-const REQUEST_TIMEOUT: Duration = Duration::from_secs(30);
 const BACKOFF_MIN: Duration = Duration::from_millis(50);
 const BACKOFF_MAX: Duration = Duration::from_secs(10);
 const OVERDUE_AFTER: Duration = Duration::from_secs(120);
 const CHECK_EVENT: TimerEvent = TimerEvent::Task(Task::RemovedLogs);
+
+/// What a leader has said of each partition.
+type Results = BTreeMap<PartitionKey, EpochEndOffset>;
 
 /// The logs that await a confirmation.
 #[derive(Debug, Default)]
@@ -172,7 +169,7 @@ impl Replicas {
         let mut removal =
             plan_removal(log.epochs()?, offsets, high_watermark, elections, is_pinned);
         removal.was_compacted = log.topic_was_compacted();
-        removal.required_start = log.keeps_start_offset().then(|| log.log_start_offset());
+        removal.required_start = (log.config().only_compacted).then(|| log.missing_prefix_end());
         if removal.end.epoch < self.shared.image.load().last_rollback() {
             removal.last_batch_crc = log.batch_crc_before(removal.end.end_offset)?;
         }
@@ -192,60 +189,17 @@ impl Replicas {
         }
     }
 
-    /// Asks the leaders about the removed logs that are due.
-    pub fn check_removed_logs(&self, cx: &mut Context<'_>) {
-        let image = self.shared.image.load();
-        let mut by_leader: BTreeMap<BrokerId, BTreeMap<PartitionKey, RemovedLog>> = BTreeMap::new();
-        for log in locked(&self.removed_logs.by_path).values_mut() {
-            let partition = image.partition(log.key.0, log.key.1);
-            let batch = by_leader
-                .entry(partition.map_or(BrokerId::NONE, |it| it.leader))
-                .or_default();
-            // A request can name each partition only once.
-            let fits = batch.len() < PARTITIONS_PER_REQUEST_MAX && !batch.contains_key(&log.key);
-            if log.next_attempt <= cx.now.instant && fits {
-                log.next_attempt = Instant::NEVER;
-                log.first_attempt = log.first_attempt.min(cx.now.instant);
-                batch.insert(log.key, log.clone());
-            }
-        }
-        for (leader, batch) in by_leader.into_iter().filter(|(_, it)| !it.is_empty()) {
-            let logs = Vec::from_iter(batch.into_values());
-            match self
-                .shared
-                .broker_target(&image, leader, LANE_REPAIR, REQUEST_TIMEOUT)
-            {
-                Some(to) => {
-                    let request = build_request(&image, self.shared.id, &logs);
-                    self.calls
-                        .send(cx, to, request, move |replicas, cx, result| {
-                            let response = result.unwrap_or_default();
-                            replicas.offload(cx, move |replicas, cx| {
-                                replicas.on_removals_checked(cx, leader, logs, &response);
-                            });
-                        });
-                }
-                None => self.on_removals_checked(cx, leader, logs, &Default::default()),
-            }
-        }
-        self.schedule_removal_checks(cx);
-    }
-
     fn on_removals_checked(
         &self,
         cx: &mut Context<'_>,
         leader: BrokerId,
         logs: Vec<RemovedLog>,
-        response: &OffsetForLeaderEpochResponse,
+        results: &Results,
     ) {
         let image = self.shared.image.load();
         let mut retries = BTreeSet::new();
         for mut log in logs {
-            let topics = response.topics.iter();
-            let topics = topics.filter(|it| image.topics().id_of(&it.topic) == Some(log.key.0));
-            let result = topics
-                .flat_map(|it| &it.partitions)
-                .find(|it| it.partition == log.key.1.0);
+            let result = results.get(&log.key);
             if let Some(result) = result.filter(|it| it.error_code == ErrorCode::None.code()) {
                 if self.is_larger(&log, leader, result) {
                     log.is_needed = true;
@@ -334,7 +288,9 @@ impl Replicas {
             required_start,
             ..
         } = log.removal;
-        if required_start.is_some_and(|it| it.0 < leader.log_start_offset) {
+        if required_start.is_some_and(|it| it.0 < leader.log_start_offset)
+            && !leader.starts_after_purge
+        {
             return true;
         }
         let sizes = match !was_compacted && leader.leader_epoch == end.epoch.0 {
@@ -342,27 +298,24 @@ impl Replicas {
             false => Vec::new(),
         };
         let compared_start = sizes.first().map_or(end.end_offset, |it| it.0.start);
-        let is_complete = compared_start <= Offset(leader.log_start_offset);
+        let is_complete = compared_start <= Offset(leader.log_start_offset.max(0));
         (self.online_directory(log.directory)).is_some_and(|it| {
             it.may_exceed_leader(&log.path, leader_id, &sizes, is_complete)
                 .unwrap_or(true)
         })
     }
 
-    /// Returns whether the response lacks the sizes or the log start offset that are needed to
-    /// release `log` (blocking). Kafka and earlier releases return neither.
+    /// Returns whether the result lacks the log start offset or the sizes that are needed to release
+    /// `log` (blocking). Kafka and earlier releases return no sizes.
     fn is_inconclusive(&self, log: &RemovedLog, leader: &EpochEndOffset) -> bool {
         let removal = log.removal;
-        let may_differ = || match removal.was_compacted {
-            // A running follower has seen the leader's start offset.
-            true => removal.required_start.is_some() && log.disposal == Disposal::Expire,
-            false => (self.online_directory(log.directory))
-                .is_some_and(|it| it.awaits_comparison(&log.path)),
-        };
-        leader.sizes.is_empty()
+        let lacks_sizes = !removal.was_compacted
+            && leader.sizes.is_empty()
             && leader.leader_epoch == removal.end.epoch.0
-            && Offset(leader.log_start_offset) < removal.end.end_offset
-            && may_differ()
+            && Offset(leader.log_start_offset) < removal.end.end_offset;
+        let directory = self.online_directory(log.directory);
+        removal.required_start.is_some() && lacks_log_start(leader)
+            || lacks_sizes && directory.is_some_and(|it| it.awaits_comparison(&log.path))
     }
 
     /// Ends the wait for the logs of a deleted topic.
@@ -387,6 +340,10 @@ impl Replicas {
         self.removed_logs.if_current(log, |entry| entry.remove());
         true
     }
+}
+
+fn lacks_log_start(result: &EpochEndOffset) -> bool {
+    result.error_code == ErrorCode::None.code() && result.log_start_offset < 0
 }
 
 /// Classifies the records of a removed log as [`super::divergence`] does those of a follower.
@@ -419,29 +376,6 @@ fn plan_removal(
         is_pinned,
         was_compacted: false,
         required_start: None,
-    }
-}
-
-/// `logs` must be sorted by topic.
-fn build_request(
-    image: &Image,
-    sender: BrokerId,
-    logs: &[RemovedLog],
-) -> OffsetForLeaderEpochRequest {
-    let partitions = logs.iter().filter_map(|log| {
-        let partition = OffsetForLeaderPartition {
-            partition: log.key.1.0,
-            // A leader that has not applied the removal yet rejects this epoch.
-            current_leader_epoch: image.partition(log.key.0, log.key.1)?.leader_epoch.0,
-            leader_epoch: log.removal.end.epoch.0,
-            end_offset: log.removal.end.end_offset.0,
-            last_batch_crc: log.removal.last_batch_crc.map_or(-1, i64::from),
-        };
-        Some((log.key.0, partition))
-    });
-    OffsetForLeaderEpochRequest {
-        requires_intact_log: true,
-        ..epoch_request(image, sender, partitions)
     }
 }
 

@@ -8,6 +8,7 @@ pub mod controllers;
 pub mod deadlines;
 pub mod epoch_request;
 pub mod offload;
+pub(crate) mod offsets_request;
 pub(crate) mod partition_queue;
 pub(crate) mod quorum_voters;
 pub mod return_address;

@@ -100,13 +100,15 @@ impl Shared {
         )
     }
 
-    /// Returns whether the cleanup policy of `topic` is its own, or the cluster-wide default.
+    /// Returns `false` if the cleanup policy of `topic` is a dynamic setting of this broker alone.
+    /// The policy in its file deletes only what the agreed one does.
     fn is_policy_shared(&self, image: &Image, topic: &str) -> bool {
         let sets = |config: Option<&Config>, key| config.is_some_and(|it| it.contains_key(key));
-        let sets_default = |resource| sets(image.config(&resource), "log.cleanup.policy");
         sets(image.topic_config(topic), "cleanup.policy")
-            || sets_default(ConfigResource::all_brokers())
-                && !sets_default(ConfigResource::broker(self.id))
+            || !sets(
+                image.config(&ConfigResource::broker(self.id)),
+                "log.cleanup.policy",
+            )
     }
 
     /// Returns the settings for the partitions of `topic` in `image`.

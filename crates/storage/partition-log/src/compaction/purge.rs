@@ -1,8 +1,9 @@
-//! The `purged.OFFSET` marker, which records a deliberate deletion from a compacted log.
+//! The `purged.OFFSET` marker, which records that the records before a log were deleted on purpose.
 //!
-//! An operator purges a compacted topic by temporarily setting the `delete` policy. A follower that
-//! was offline must delete the same records. The marker distinguishes a purge from data loss, and
-//! from a deletion under one broker's own policy.
+//! An operator purges a compacted topic by temporarily setting the `delete` policy, or compacts a
+//! topic that had this policy. A follower that has missed a deletion must then delete the same
+//! records. The marker distinguishes such a deletion from data loss, and from one under a single
+//! broker's own policy.
 
 use environment::Entry;
 use types::Offset;
@@ -30,14 +31,15 @@ impl PartitionLog {
         self.purged_end = offsets.max().map(Offset);
     }
 
-    /// Records a new start offset if a policy of the whole cluster allows it. The marker is not
-    /// flushed, because followers only keep more records without it.
-    pub(crate) fn record_purge(&mut self) -> Result<(), LogError> {
-        if self.exists && self.config.is_delete_policy_shared && self.may_have_gaps() {
-            let (old, new) = (self.purged_end.unwrap_or_default(), self.log_start_offset());
-            if old != new && self.move_empty_marker(&marker_name(old), &marker_name(new))? {
-                self.purged_end = Some(new);
-            }
+    /// Records that a policy of the whole cluster has deleted the records before this log. The
+    /// marker is not flushed, because followers only keep more records without it.
+    pub fn record_purge(&mut self) -> Result<(), LogError> {
+        let (old, new) = (self.purged_end.unwrap_or_default(), self.log_start_offset());
+        if self.exists
+            && old != new
+            && self.move_empty_marker(&marker_name(old), &marker_name(new))?
+        {
+            self.purged_end = Some(new);
         }
         Ok(())
     }

@@ -169,6 +169,10 @@ impl FetchHandler {
                         // response in memory.
                         partition_read.data.log_start_offset = end.0;
                     }
+                    partition_read.data.starts_after_purge =
+                        matches!(failure, ReadFailure::OutOfRange { .. })
+                            && fetch.replica.is_some()
+                            && hosted.lock().log.starts_after_purge();
                     add_leader_hint(&self.shared, topic.id, partition_read)
                 }
             };

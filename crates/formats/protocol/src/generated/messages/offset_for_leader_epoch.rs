@@ -272,10 +272,12 @@ pub mod response {
         pub partition: i32,
         /// `LeaderEpoch`, int32, versions 1+, default -1, ignorable.
         pub leader_epoch: i32,
-        /// `LogStartOffset`, int64, versions 4+, tag 18519, ignorable.
+        /// `LogStartOffset`, int64, versions 4+, tag 18519, default -1, ignorable.
         pub log_start_offset: i64,
         /// `Sizes`, array of RangeSize, versions 4+, tag 18520, ignorable.
         pub sizes: Vec<RangeSize>,
+        /// `StartsAfterPurge`, bool, versions 4+, tag 18521, ignorable.
+        pub starts_after_purge: bool,
         /// `EndOffset`, int64, versions 0+, default -1.
         pub end_offset: i64,
     }
@@ -286,8 +288,9 @@ pub mod response {
                 error_code: 0,
                 partition: 0,
                 leader_epoch: -1,
-                log_start_offset: 0,
+                log_start_offset: -1,
                 sizes: Default::default(),
+                starts_after_purge: false,
                 end_offset: -1,
             }
         }
@@ -312,6 +315,10 @@ pub mod response {
                             value.sizes =
                                 reader.structs("EpochEndOffset.Sizes", true, 25, version)?
                         }
+                        18521 => {
+                            value.starts_after_purge =
+                                reader.bool("EpochEndOffset.StartsAfterPurge")?
+                        }
                         _ => tags.skip(reader)?,
                     }
                 }
@@ -327,7 +334,7 @@ pub mod response {
             writer.i64(self.end_offset);
             if flexible {
                 let count = writer.begin_tags();
-                if self.log_start_offset != 0 {
+                if self.log_start_offset != -1 {
                     let start = writer.begin_tag(&count, 18519);
                     writer.i64(self.log_start_offset);
                     writer.end_tag(start);
@@ -335,6 +342,11 @@ pub mod response {
                 if !self.sizes.is_empty() {
                     let start = writer.begin_tag(&count, 18520);
                     writer.structs("EpochEndOffset.Sizes", true, &self.sizes, version)?;
+                    writer.end_tag(start);
+                }
+                if self.starts_after_purge {
+                    let start = writer.begin_tag(&count, 18521);
+                    writer.bool(self.starts_after_purge);
                     writer.end_tag(start);
                 }
             }
