@@ -20,7 +20,7 @@ pub struct LogConfig {
     pub compacted: bool,
     /// Whether `cleanup.policy` is exactly `compact`.
     pub only_compacted: bool,
-    /// Whether `cleanup.policy` includes `delete`, and is set for the topic or for all brokers.
+    /// Whether `cleanup.policy` includes `delete`, and all brokers have agreed on that.
     pub is_delete_policy_shared: bool,
     /// `min.compaction.lag.ms`: minimum age of a record before it is compacted.
     pub min_compaction_lag_ms: Duration,

@@ -100,17 +100,6 @@ impl Shared {
         )
     }
 
-    /// Returns `false` if the cleanup policy of `topic` is a dynamic setting of this broker alone.
-    /// The policy in its file deletes only what the agreed one does.
-    fn is_policy_shared(&self, image: &Image, topic: &str) -> bool {
-        let sets = |config: Option<&Config>, key| config.is_some_and(|it| it.contains_key(key));
-        sets(image.topic_config(topic), "cleanup.policy")
-            || !sets(
-                image.config(&ConfigResource::broker(self.id)),
-                "log.cleanup.policy",
-            )
-    }
-
     /// Returns the settings for the partitions of `topic` in `image`.
     pub(crate) fn partition_settings(&self, image: &Image, topic: &str) -> PartitionSettings {
         // Kafka creates the catalogue without `retention.bytes`, so it inherits the brokers'
@@ -118,7 +107,7 @@ impl Shared {
         let is_catalogue = topic == REMOTE_LOG_METADATA && self.config.tiering.enabled;
         let flushes_before_deletion = topic == SHARE_GROUP_STATE;
         let may_delete = !image.has_unaccepted_rollback();
-        let is_policy_shared = self.is_policy_shared(image, topic);
+        let is_policy_shared = is_policy_shared(image, topic);
         let mut topic = self.topic_config(image, topic);
         topic.unclean_leader_election_enable &= may_delete;
         let flushed = topic.flush_messages == 1;
@@ -180,6 +169,15 @@ impl Shared {
             is_cleanable: policy.compact && may_delete,
         }
     }
+}
+
+/// Returns whether the cleanup policy of `topic` is its own, or no broker has a dynamic one. The
+/// policy in a broker's file deletes only what the agreed one does.
+fn is_policy_shared(image: &Image, topic: &str) -> bool {
+    let sets = |config: Option<&Config>, key| config.is_some_and(|it| it.contains_key(key));
+    let mut brokers = image.brokers().keys().map(|id| ConfigResource::broker(*id));
+    sets(image.topic_config(topic), "cleanup.policy")
+        || !brokers.any(|it| sets(image.config(&it), "log.cleanup.policy"))
 }
 
 fn milliseconds(value: i64) -> Duration {
