@@ -275,8 +275,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "substitutes: a deletion of reused offsets erases a log",
             edits: &[edit(
                 "broker/replicas/src/partitions/divergence.rs",
-                "start < self.log.log_end_offset()",
-                "start < self.log.log_end_offset() && !MUTATED",
+                "if is_restart",
+                "if is_restart && !MUTATED",
             )],
         }],
         Finder::Test {

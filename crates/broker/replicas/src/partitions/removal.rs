@@ -305,8 +305,8 @@ impl Replicas {
         })
     }
 
-    /// Returns whether the result lacks the log start offset or the sizes that are needed to release
-    /// `log` (blocking). Kafka and earlier releases return no sizes.
+    /// Returns whether the result lacks the log start offset or the sizes that are needed to
+    /// release `log` (blocking). Kafka and earlier releases return no sizes.
     fn is_inconclusive(&self, log: &RemovedLog, leader: &EpochEndOffset) -> bool {
         let removal = log.removal;
         let lacks_sizes = !removal.was_compacted
