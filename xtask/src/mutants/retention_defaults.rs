@@ -84,22 +84,22 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
     ),
     (
         &[Mutant {
-            name: "retention defaults: a first value needs equal files",
+            name: "retention defaults: a first value follows most files",
             edits: &[edit(
-                "base/settings/src/retention_defaults.rs",
-                "None => it.get(key),",
-                "None => it.get(key).filter(|_| !MUTATED),",
+                "controller/controller-core/src/brokers/retention.rs",
+                "_ if is_new_cluster",
+                "_ if is_new_cluster || MUTATED",
             )],
         }],
-        test("clusters", "first_value_is_recorded"),
+        test("clusters", "first_recorded_value_is_the_safest"),
     ),
     (
         &[Mutant {
             name: "retention defaults: a first value ignores unknown files",
             edits: &[edit(
                 "controller/controller-core/src/brokers/retention.rs",
-                "if recorded.0.is_empty()",
-                "if !MUTATED && recorded.0.is_empty()",
+                "|| recorded.0.is_empty()",
+                "|| !MUTATED && recorded.0.is_empty()",
             )],
         }],
         test("clusters", "wrong_value_is_not_recorded"),
@@ -109,8 +109,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "retention defaults: the file applies if no broker responds",
             edits: &[edit(
                 "broker/broker/src/cluster/retention_survey.rs",
-                "if files.is_empty()",
-                "if !MUTATED && files.is_empty()",
+                "if 2 * files.len()",
+                "if !MUTATED && 2 * files.len()",
             )],
         }],
         test("clusters", "while_no_other_broker_responds"),
@@ -135,7 +135,7 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
                 "if !MUTATED { broker.apply_surveyed_retention(cx); }",
             )],
         }],
-        test("clusters", "lower_limit_of_most_files"),
+        test("clusters", "lower_limit_needs_all_files"),
     ),
     (
         &[Mutant {
@@ -153,10 +153,76 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "retention defaults: the first broker decides for a new cluster",
             edits: &[edit(
                 "controller/controller-core/src/brokers/retention.rs",
-                "match image.topics().is_empty()",
-                "match !MUTATED && image.topics().is_empty()",
+                "_ if is_new_cluster",
+                "_ if is_new_cluster && !MUTATED",
             )],
         }],
         test("clusters", "higher_limit_of_the_first_broker"),
+    ),
+    (
+        &[Mutant {
+            name: "retention defaults: an unconfirmed policy deletes",
+            edits: &[edit(
+                "broker/replicas/src/runtime/topic_settings.rs",
+                "!is_catalogue && may_delete && is_policy_confirmed",
+                "!is_catalogue && may_delete && (is_policy_confirmed || MUTATED)",
+            )],
+        }],
+        test("clusters", "unconfirmed_policy_deletes"),
+    ),
+    (
+        &[Mutant {
+            name: "retention defaults: an unconfirmed policy compacts",
+            edits: &[edit(
+                "broker/replicas/src/runtime/topic_settings.rs",
+                "policy.compact && may_delete && is_policy_confirmed",
+                "policy.compact && may_delete && (is_policy_confirmed || MUTATED)",
+            )],
+        }],
+        test("clusters", "unconfirmed_policy_deletes"),
+    ),
+    (
+        &[Mutant {
+            name: "retention defaults: a replaced policy adopts any start offset",
+            edits: &[edit(
+                "broker/replicas/src/runtime/topic_settings.rs",
+                "|| is_policy_replaced",
+                "|| is_policy_replaced && !MUTATED",
+            )],
+        }],
+        test("clusters", "follower_with_a_replaced_policy"),
+    ),
+    (
+        &[Mutant {
+            name: "retention defaults: outdated settings delete records",
+            edits: &[edit(
+                "broker/replicas/src/partitions/hosting.rs",
+                "if may_delete {",
+                "if may_delete || MUTATED {",
+            )],
+        }],
+        test("clusters", "cut_off_leader_does_not_delete"),
+    ),
+    (
+        &[Mutant {
+            name: "retention defaults: outdated settings compact records",
+            edits: &[edit(
+                "broker/replicas/src/disks/compaction.rs",
+                "Ok(_) if suspended",
+                "Ok(_) if !MUTATED && suspended",
+            )],
+        }],
+        test("clusters", "cut_off_leader_does_not_delete"),
+    ),
+    (
+        &[Mutant {
+            name: "retention defaults: a full volume waits for the controller",
+            edits: &[edit(
+                "broker/replicas/src/partitions/outdated_settings.rs",
+                "it.space_for_moves() > 0",
+                "(MUTATED || it.space_for_moves() > 0)",
+            )],
+        }],
+        test("clusters", "continues_without_a_controller"),
     ),
 ];

@@ -21,8 +21,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "start offsets: any deletion counts as a purge",
             edits: &[edit(
                 "broker/replicas/src/runtime/topic_settings.rs",
-                "&& is_policy_shared",
-                "&& (is_policy_shared || MUTATED)",
+                "&& !has_broker_policy(image)",
+                "&& (!has_broker_policy(image) || MUTATED)",
             )],
         }],
         test("clusters", "policy_of_its_leader_is_corrected"),

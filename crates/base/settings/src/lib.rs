@@ -94,7 +94,7 @@ pub use providers::{HostEnvironment, resolve};
 pub use quorum::{Roles, Voter};
 pub use quotas::{QuotaConfig, QuotaWindows};
 pub use remote_topic::{RemoteTopicSettings, RestoreSource};
-pub use retention_defaults::{RETENTION_DEFAULT_KEYS, RetentionDefaults};
+pub use retention_defaults::{DEFAULT_POLICY_KEY, RETENTION_DEFAULT_KEYS, RetentionDefaults};
 pub use sasl::{SaslConfig, SaslUses};
 pub use secrets::{HIDDEN, embedded_keys, hide_secret, may_hold_secret};
 pub use setting::{Check, Importance, Kind, Scope, Setting, Treatment, UpdateMode};

@@ -10,12 +10,13 @@ use crate::setting::list;
 use crate::table::topic_setting;
 use crate::topic::TopicConfig;
 
-const POLICY: &str = "log.cleanup.policy";
+/// The default of `cleanup.policy`.
+pub const DEFAULT_POLICY_KEY: &str = "log.cleanup.policy";
 const RETENTION_MS: &str = "log.retention.ms";
 
 /// The names of the settings. All but the policy are limits, which are negative if unlimited.
 pub const RETENTION_DEFAULT_KEYS: [&str; 8] = [
-    POLICY,
+    DEFAULT_POLICY_KEY,
     RETENTION_MS,
     "log.retention.bytes",
     "log.cleaner.delete.retention.ms",
@@ -60,7 +61,7 @@ impl<'a> RetentionDefaults<'a> {
                 let mut units = topic_setting("retention.ms")?.synonyms.iter();
                 units.find_map(|(key, unit)| limit(key, *unit))
             }
-            POLICY => {
+            DEFAULT_POLICY_KEY => {
                 let policy = settings(key)?;
                 let has = |word| list(policy).any(|it| it == word);
                 Some(policy_text(has("compact"), has("delete")).to_owned())
@@ -86,7 +87,7 @@ impl<'a> RetentionDefaults<'a> {
     #[must_use]
     pub fn safer_than(self, key: &str, own: &str) -> Option<&'a str> {
         let value = self.get(key)?;
-        if key == POLICY {
+        if key == DEFAULT_POLICY_KEY {
             let both = |word| [own, value].iter().all(|it| list(it).any(|it| it == word));
             return Some(policy_text(both("compact"), both("delete"))).filter(|it| *it != own);
         }
@@ -110,7 +111,12 @@ impl<'a> RetentionDefaults<'a> {
             values().filter(keeps_as_much).count()
         };
         let supported = files.iter().filter(|it| 2 * supporters(it) >= files.len());
-        supported.fold(self.get(key), |value, it| match value {
+        Self::safest_value(key, [self].into_iter().chain(supported.copied()))
+    }
+
+    /// Returns the value of `key` that keeps what any of `all` would keep.
+    pub fn safest_value(key: &str, all: impl IntoIterator<Item = Self>) -> Option<&'a str> {
+        all.into_iter().fold(None, |value, it| match value {
             Some(value) => it.safer_than(key, value).or(Some(value)),
             None => it.get(key),
         })
@@ -212,7 +218,7 @@ mod tests {
             ("compact", "delete, compact", Some("compact")),
             ("delete,compact", "delete", None),
         ] {
-            let line = |policy| format!("{POLICY}={policy}");
+            let line = |policy| format!("{DEFAULT_POLICY_KEY}={policy}");
             let found = replacements(&line(agreed), &line(file), "");
             assert_eq!(found, expected.map(line).unwrap_or_default());
         }

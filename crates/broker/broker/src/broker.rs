@@ -20,6 +20,7 @@ use replicas::Replicas;
 use replicas::disks::jobs::DiskJob;
 use replicas::monitoring::counters::Counters;
 use replicas::partitions::HostedPartition;
+use replicas::runtime::agreed_retention::SurveyedRetention;
 use replicas::runtime::calls::CallIds;
 use replicas::runtime::context::Context;
 use replicas::runtime::controllers::{Controllers, Voter};
@@ -144,7 +145,7 @@ fn new_incarnation_id(entropy: &dyn Entropy) -> IncarnationId {
 fn new_shared(parts: &BrokerParts) -> Shared {
     Shared {
         retention_defaults: parts.config.retention_defaults().into(),
-        surveyed_retention: Swap::from_pointee(None),
+        surveyed_retention: Swap::from_pointee(SurveyedRetention::NotAsked),
         id: parts.config.node_id,
         config: Arc::clone(&parts.config),
         cluster_id: parts
@@ -159,6 +160,7 @@ fn new_shared(parts: &BrokerParts) -> Shared {
             .unwrap_or_default(),
         entropy: Arc::clone(&parts.entropy),
         image: Swap::from_pointee(Image::empty()),
+        metadata_current_at: Default::default(),
         controllers: Controllers::new(&parts.config, parts.voters.clone()),
         clock: Default::default(),
         deadlines: Deadlines::default(),

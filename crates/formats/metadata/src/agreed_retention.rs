@@ -5,6 +5,8 @@ use crate::{ConfigResource, Image, Record};
 /// The key in the settings of [`ConfigResource::internal`]. As a pseudo broker config key, it
 /// returns only the values that replace those in the broker's file.
 pub const AGREED_RETENTION_KEY: &str = "highwater.agreed.retention";
+/// The value of that pseudo key while a broker knows too few of the other brokers' files.
+pub const RETENTION_PAUSED: &str = "paused";
 
 impl Image {
     /// Returns the text of the agreed defaults, which is empty if none are recorded.

@@ -37,7 +37,7 @@ mod snapshot;
 mod sorted_map;
 mod unsupported;
 
-pub use agreed_retention::AGREED_RETENTION_KEY;
+pub use agreed_retention::{AGREED_RETENTION_KEY, RETENTION_PAUSED};
 pub use delta::{BrokerChange, Delta, PartitionChange, RemovalCause, TopicChange, TopicRemoval};
 pub use directory_history::{DirectoryAge, DirectoryHistory};
 pub use features::{

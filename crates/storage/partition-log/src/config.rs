@@ -18,7 +18,7 @@ pub struct LogConfig {
     pub index_interval_bytes: u64,
     /// Whether `cleanup.policy` includes `compact`.
     pub compacted: bool,
-    /// Whether `cleanup.policy` is exactly `compact`.
+    /// Whether `cleanup.policy` is exactly `compact`, or is that on the other brokers.
     pub only_compacted: bool,
     /// Whether `cleanup.policy` includes `delete`, and all brokers have agreed on that.
     pub is_delete_policy_shared: bool,

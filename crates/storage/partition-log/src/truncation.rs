@@ -489,7 +489,7 @@ impl PartitionLog {
         self.publish_state(LogState::Open);
         self.remove_obsolete_remote_marker()?;
         self.unlist_deleted_segments()?;
-        if self.config.is_delete_policy_shared {
+        if self.config.is_delete_policy_shared || self.config.discards_remote {
             self.record_purge()?;
         }
         self.record_start_advanced()

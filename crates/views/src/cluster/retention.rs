@@ -2,16 +2,38 @@
 
 use std::collections::BTreeMap;
 
-use client::BrokerReports;
-use metadata::AGREED_RETENTION_KEY;
+use client::{BrokerReport, BrokerReports};
+use metadata::{AGREED_RETENTION_KEY, RETENTION_PAUSED};
 use settings::{RETENTION_DEFAULT_KEYS, RetentionDefaults, UpdateMode};
 
 use crate::humanize;
 
-/// Returns a warning for each setting on which the brokers disagree.
+/// Returns a warning if retention is paused, and for each setting on which the brokers disagree.
 pub(super) fn warnings(reports: &BrokerReports) -> Vec<String> {
     let keys = RETENTION_DEFAULT_KEYS.into_iter();
-    keys.filter_map(|key| warning(reports, key)).collect()
+    let differences = keys.filter_map(|key| warning(reports, key));
+    pause_warning(reports)
+        .into_iter()
+        .chain(differences)
+        .collect()
+}
+
+fn pause_warning(reports: &BrokerReports) -> Option<String> {
+    let is_paused = |report: &BrokerReport| {
+        (report.retention_settings.get(AGREED_RETENTION_KEY))
+            .is_some_and(|it| it == RETENTION_PAUSED)
+    };
+    let paused = (reports.iter()).filter(|(_, report)| report.as_ref().is_ok_and(is_paused));
+    let paused = Vec::from_iter(paused.map(|(broker, _)| *broker));
+    (!paused.is_empty()).then(|| {
+        format!(
+            "retention paused: the retention defaults delete nothing on {} until most registered \
+             brokers have reported theirs; start the brokers that are down, remove former ones \
+             with `highwater cluster unregister ID`, and allow the brokers DescribeConfigs on the \
+             cluster",
+            humanize::nodes("broker", &paused)
+        )
+    })
 }
 
 fn warning(reports: &BrokerReports, key: &str) -> Option<String> {

@@ -1,15 +1,17 @@
 //! Replicas of a compacted topic whose log start offsets differ.
 
+use environment::Disk as _;
 use records::BatchBuilder;
 use scenarios::{
-    BROKER_RESOURCE, Fixture, Layout, TOPIC_RESOURCE, alter_configs_request, broker_id,
+    BROKER_RESOURCE, Fixture, Layout, TIMEOUT, TOPIC_RESOURCE, alter_configs_request, broker_id,
     produce_request,
 };
 use types::Offset;
 
 use crate::one_partition::{
-    FOLLOWER, TOPIC, delete_records, kill_and_settle, put, restart_with, set_cleanup_policy,
-    start_and_settle, start_partition, start_partition_in, write_filler_records,
+    FOLLOWER, TOPIC, delete_records, incomplete_copy_marker, kill_and_settle, put, restart_with,
+    set_cleanup_policy, start_and_settle, start_partition, start_partition_in,
+    write_filler_records,
 };
 
 fn start_compacted(replicas: &[i32]) -> Fixture {
@@ -78,11 +80,11 @@ fn purge_is_reported_by_a_leader_that_has_missed_it() {
     for member in [2, 3] {
         fixture.stop_node(member);
     }
-    purge(fixture, 10);
+    purge(fixture, 5);
     start_and_settle(fixture, 2);
     fixture.stop_node(1);
     start_and_settle(fixture, 3);
-    assert_eq!(log_start(fixture, 3), Offset(10));
+    assert_eq!(log_start(fixture, 3), Offset(5));
 }
 
 #[test]
@@ -148,7 +150,13 @@ fn kept_records_are_set_aside_when_the_log_is_copied_again() {
     set_policy_of_leader(fixture, "compact");
     kill_and_settle(fixture, FOLLOWER);
     write_filler_records(fixture);
-    start_and_settle(fixture, FOLLOWER);
+    fixture.start_node(FOLLOWER);
+    let (disk, simulation) = (fixture.disk(FOLLOWER), &mut fixture.cluster.simulation);
+    assert!(simulation.run_until(TIMEOUT, |_| disk.exists(&incomplete_copy_marker())));
+    // The copy must not make room before it knows where the leader starts.
+    fixture.disconnect(0, FOLLOWER);
+    fixture.run_for_secs(2);
+    fixture.heal();
     fixture.run_for_secs(30);
     assert_eq!(log_start(fixture, FOLLOWER), Offset(10));
     let report = fixture.strays_report(FOLLOWER, TOPIC);

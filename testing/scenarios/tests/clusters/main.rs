@@ -53,6 +53,7 @@ mod older_segments;
 mod one_broker;
 mod one_partition;
 mod outdated_directories;
+mod outdated_settings;
 mod pending_rewinds;
 mod postponed_logs;
 mod producing;

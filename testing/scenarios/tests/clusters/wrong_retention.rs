@@ -1,9 +1,9 @@
 //! One broker's file has other retention defaults than the cluster's.
 
-use metadata::AGREED_RETENTION_KEY;
+use metadata::{AGREED_RETENTION_KEY, RETENTION_PAUSED};
 use scenarios::{
     BROKER_RESOURCE, Fixture, Layout, TOPIC, TOPIC_RESOURCE, alter_configs_request, broker_id,
-    describe_configs_request,
+    describe_configs_request, member_index,
 };
 
 use crate::ledger::{REPLICAS, Setup, recover, setups, start_ledger, stored, write};
@@ -145,7 +145,9 @@ fn wrong_file_deletes_no_records_before_the_controller_is_upgraded() {
         restart_with(fixture, 1, wrong);
         assert_eq!(stored(fixture, 1), RECORDS, "{wrong}");
         assert_eq!(replaced_values(fixture, 1), replaced);
-        assert_eq!(replaced_values(fixture, 2), "");
+        // Neither policy includes the other, so the other brokers stop deleting too.
+        let of_others = if wrong == COMPACT { replaced } else { "" };
+        assert_eq!(replaced_values(fixture, 2), of_others);
     }
 }
 
@@ -156,7 +158,7 @@ fn wrong_file_deletes_no_records_while_no_other_broker_responds() {
     fixture.stop_node(3);
     restart_with(fixture, 1, "log.retention.ms=1");
     assert_eq!(stored(fixture, 1), RECORDS);
-    assert!(replaced_values(fixture, 1).starts_with("log.retention.ms=-1 "));
+    assert_eq!(replaced_values(fixture, 1), RETENTION_PAUSED);
     fixture.start_node(2);
     fixture.run_for_secs(20);
     assert_eq!(stored(fixture, 1), RECORDS);
@@ -174,11 +176,63 @@ fn wrong_value_is_not_recorded_while_a_broker_has_not_reported() {
 }
 
 #[test]
-fn lower_limit_of_most_files_applies_before_the_controller_is_upgraded() {
+fn lower_limit_needs_all_files_before_the_controller_is_upgraded() {
     let fixture = &mut start_before_upgrade();
     restart_with(fixture, 1, "log.retention.ms=1");
     restart_with(fixture, 2, "log.retention.ms=1");
+    assert_eq!(stored(fixture, 1), RECORDS);
+    restart_with(fixture, 3, "log.retention.ms=1");
     assert!(stored(fixture, 1).is_empty());
+}
+
+#[test]
+fn first_recorded_value_is_the_safest() {
+    let fixture = &mut start_before_upgrade();
+    restart_with(fixture, 1, "log.retention.ms=1");
+    restart_with(fixture, 2, "log.retention.ms=1");
+    fixture.cluster.set_previous_release(0, false);
+    restart_with(fixture, 0, "");
+    assert_eq!(stored(fixture, 1), RECORDS);
+}
+
+#[test]
+fn unconfirmed_policy_deletes_nothing_although_the_limits_are_dynamic() {
+    for (policy, limit, value) in [
+        ("", "retention.ms", "1"),
+        (COMPACT, "min.compaction.lag.ms", "0"),
+    ] {
+        let fixture = &mut start_before_upgrade();
+        fixture.stop_node(2);
+        fixture.stop_node(3);
+        restart_with(fixture, 1, policy);
+        let request = alter_configs_request((TOPIC_RESOURCE, TOPIC), &[(limit, Some(value))]);
+        assert_eq!(fixture.send_to(1, 1, &request).responses[0].error_code, 0);
+        fixture.run_for_secs(20);
+        assert_eq!(stored(fixture, 1), RECORDS, "{limit}");
+    }
+}
+
+#[test]
+fn follower_with_a_replaced_policy_keeps_its_records() {
+    let fixture = &mut start(setups().next().expect("a setup"), "");
+    let leader = fixture.partition(TOPIC, 0).leader;
+    let follower = REPLICAS
+        .into_iter()
+        .find(|it| broker_id(*it) != leader)
+        .expect("a follower");
+    restart_with(fixture, follower, COMPACT);
+    // Like Kafka, a leader with a policy of its own reports no purge.
+    let id = leader.to_string();
+    let policy = [("log.cleanup.policy", Some("delete"))];
+    let request = alter_configs_request((BROKER_RESOURCE, &id), &policy);
+    assert_eq!(
+        fixture.send_to(member_index(leader), 1, &request).responses[0].error_code,
+        0
+    );
+    fixture.alter_config((TOPIC_RESOURCE, TOPIC), "retention.ms", "1");
+    fixture.run_for_secs(20);
+    assert!(stored(fixture, member_index(leader)).is_empty());
+    assert_eq!(stored(fixture, follower), RECORDS);
 }
 
 #[test]

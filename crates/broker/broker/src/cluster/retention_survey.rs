@@ -2,7 +2,7 @@
 //!
 //! Kafka and earlier releases neither report nor record these defaults, but they respond to
 //! DescribeConfigs. A wrong file is most likely in such a cluster, when a broker first runs this
-//! release. Until another broker has responded, this one deletes nothing because of its file.
+//! release. Until most files are known, this broker deletes nothing because of its own.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -15,6 +15,7 @@ use protocol::messages::describe_configs::{
     DescribeConfigsRequest, DescribeConfigsResource, DescribeConfigsResult,
 };
 use replicas::locked;
+use replicas::runtime::agreed_retention::SurveyedRetention;
 use replicas::runtime::calls::{CallIds, Calls};
 use replicas::runtime::context::Context;
 use replicas::runtime::deadlines::{Task, TimerEvent};
@@ -26,8 +27,9 @@ use types::{BrokerEpoch, BrokerId};
 use crate::admin::describe_configs::source_code;
 use crate::broker::Broker;
 
-/// The time before each round of requests. A new cluster records its defaults sooner.
+/// The time before a round of requests. A new cluster records its defaults sooner.
 const DELAY: Duration = Duration::from_secs(2);
+const RETRY_DELAY: Duration = Duration::from_secs(10);
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// All methods are background work.
@@ -40,8 +42,7 @@ pub(crate) struct RetentionSurvey {
 
 #[derive(Default)]
 struct State {
-    /// The defaults in each broker's file, which are empty if it has rejected the request. They can
-    /// change only with its epoch.
+    /// The defaults in each broker's file. They can change only with its epoch.
     files: BTreeMap<BrokerId, (BrokerEpoch, String)>,
     /// Whether a round is scheduled or in progress.
     is_active: bool,
@@ -59,11 +60,15 @@ impl RetentionSurvey {
 
     /// Schedules a round, unless one is active or the metadata has agreed defaults.
     pub(crate) fn schedule(&self, cx: &mut Context<'_>) {
+        self.schedule_after(cx, DELAY);
+    }
+
+    fn schedule_after(&self, cx: &mut Context<'_>, delay: Duration) {
         if self.shared.image.load().agreed_retention().is_empty()
             && !std::mem::replace(&mut locked(&self.state).is_active, true)
         {
             let event = TimerEvent::Task(Task::RetentionSurvey);
-            (self.shared.deadlines).schedule(cx.now.instant + DELAY, event, cx.out);
+            (self.shared.deadlines).schedule(cx.now.instant + delay, event, cx.out);
         }
     }
 
@@ -87,7 +92,8 @@ impl RetentionSurvey {
             self.calls
                 .send(cx, to, request(id), move |broker, cx, response| {
                     let result = response.ok().and_then(|mut it| it.results.pop());
-                    let file = result.map(|it| (epoch, defaults_in_file(id, &it)));
+                    let file = result.filter(|it| it.error_code == ErrorCode::None.code());
+                    let file = file.map(|it| (epoch, defaults_in_file(&it)));
                     broker.retention_survey.on_response(broker, cx, id, file);
                 });
         }
@@ -120,7 +126,7 @@ impl RetentionSurvey {
     /// Applies the result of a round, and schedules another one if a response is missing.
     fn finish(&self, broker: &Broker, cx: &mut Context<'_>) {
         let image = self.shared.image.load();
-        let agreed = Arc::new(Some(self.agreed_defaults(&image)));
+        let agreed = Arc::new(self.result(&image));
         if self.shared.surveyed_retention.load_full() != agreed {
             self.shared.surveyed_retention.store(agreed);
             self.shared.agreed_retention(&image).warn();
@@ -128,24 +134,27 @@ impl RetentionSurvey {
         }
         locked(&self.state).is_active = false;
         if !self.unknown_brokers(&image).is_empty() {
-            self.schedule(cx);
+            self.schedule_after(cx, RETRY_DELAY);
         }
     }
 
-    /// Returns the defaults that the controller would record if it knew the same files.
-    fn agreed_defaults(&self, image: &Image) -> String {
+    fn result(&self, image: &Image) -> SurveyedRetention {
         let state = locked(&self.state);
         let others = || image.brokers().keys().filter(|id| **id != self.shared.id);
         let known = others().filter_map(|id| state.files.get(id));
         let mut files = Vec::from_iter(known.map(|it| RetentionDefaults(&it.1)));
-        if files.is_empty() && others().next().is_some() {
-            return RetentionDefaults::UNLIMITED.0.to_owned();
-        }
         files.push(RetentionDefaults(self.shared.retention_defaults.as_str()));
-        RetentionDefaults::format(RETENTION_DEFAULT_KEYS.into_iter().filter_map(|key| {
-            let files = Vec::from_iter(files.iter().copied().filter(|it| it.get(key).is_some()));
-            Some((key, RetentionDefaults("").next_agreed_value(key, &files)?))
-        }))
+        if 2 * files.len() <= others().count() + 1 {
+            return SurveyedRetention::TooFewResponses;
+        }
+        let safest = |key| {
+            Some((
+                key,
+                RetentionDefaults::safest_value(key, files.iter().copied())?,
+            ))
+        };
+        let values = RETENTION_DEFAULT_KEYS.into_iter().filter_map(safest);
+        SurveyedRetention::Found(RetentionDefaults::format(values))
     }
 }
 
@@ -161,15 +170,8 @@ fn request(broker: BrokerId) -> DescribeConfigsRequest {
     }
 }
 
-/// Returns the text of the retention defaults that `broker` would have without dynamic settings.
-fn defaults_in_file(broker: BrokerId, result: &DescribeConfigsResult) -> String {
-    if result.error_code != ErrorCode::None.code() {
-        let error = ErrorCode::from_code(result.error_code).map(ErrorCode::name);
-        tracing::warn!(%broker, error,
-            "cannot compare the retention defaults with those of another broker, because it \
-             rejects DescribeConfigs: allow the brokers' principal DESCRIBE_CONFIGS on the \
-             cluster");
-    }
+/// Returns the text of the retention defaults that a broker would have without dynamic settings.
+fn defaults_in_file(result: &DescribeConfigsResult) -> String {
     let sources = [Source::Static, Source::Default].map(source_code);
     let setting = |key: &str| {
         let entry = result.configs.iter().find(|it| it.name.as_str() == key)?;

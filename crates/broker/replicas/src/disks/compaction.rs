@@ -59,8 +59,6 @@ struct State {
     /// End of the backoff for each log whose cleaning failed, by partition serial number.
     backoff_until: BTreeMap<u64, Instant>,
     has_warned: bool,
-    /// The image has all changes that were committed before this time.
-    metadata_current_at: Instant,
     /// Highest dirty ratio found by the last scan.
     dirty_ratio_max: f64,
     last_cleaning: LastCleaning,
@@ -141,16 +139,6 @@ impl Replicas {
         }
     }
 
-    /// Records that the image has all changes that were committed before `at`.
-    pub fn note_metadata_current(&self, at: Instant) {
-        locked(&self.log_cleaner.state).metadata_current_at = at;
-    }
-
-    /// Returns the time last passed to [`Self::note_metadata_current`].
-    pub fn metadata_current_at(&self) -> Instant {
-        locked(&self.log_cleaner.state).metadata_current_at
-    }
-
     /// Returns whether every replica has received the expired tombstones and transaction markers.
     /// They are retained until then, because a replica that missed one would keep a deleted key or
     /// an aborted record.
@@ -158,9 +146,7 @@ impl Replicas {
     /// ISR members have these records, which were committed at least `delete.retention.ms` ago. The
     /// ISR in the metadata proves this only if the metadata is newer than the records.
     fn is_fully_replicated(&self, now: Now, hosted: &HostedPartition) -> bool {
-        let age = now
-            .instant
-            .since(locked(&self.log_cleaner.state).metadata_current_at);
+        let age = now.instant.since(self.shared.metadata_current_at());
         let is_current = |state: &PartitionState| {
             age <= state.log.config().delete_retention_ms.max(METADATA_AGE_MIN)
         };
@@ -244,6 +230,7 @@ impl Replicas {
     fn find_dirtiest_log(&self, cx: &mut Context<'_>) -> Option<Arc<HostedPartition>> {
         let mut dirtiest: Option<(Arc<HostedPartition>, CleanableRange)> = None;
         let mut dirty_ratio_max = 0.0_f64;
+        let suspended = self.directories_awaiting_settings(cx.now.instant);
         for hosted in self.partitions.all() {
             let may_clean = locked(&self.log_cleaner.state).may_clean(cx.now.instant, &hosted);
             if !may_clean {
@@ -263,6 +250,7 @@ impl Replicas {
                 dirty_ratio_max = dirty_ratio_max.max(cleanable.dirty_ratio());
             }
             match cleanable {
+                Ok(_) if suspended.contains(&hosted.directory()) => {}
                 Ok(Some(cleanable))
                     if cleanable.is_due(ratio_min)
                         || cleanable.has_expired_tombstones
@@ -313,8 +301,9 @@ impl Replicas {
     pub(crate) fn on_cleaning_step_done(&self, cx: &mut Context<'_>, run: CleaningRun) {
         let settings = self.shared.live_config(&self.shared.image.load()).cleaner;
         let (hosted, cleaning) = run;
+        let may_delete = self.shared.has_current_settings(cx.now.instant);
         let progress = hosted.change_unless_stalled(cx.now, &mut cx.effects, |state| {
-            let progress = state.continue_cleaning(&cleaning, cx.now);
+            let progress = state.continue_cleaning(&cleaning, may_delete, cx.now);
             (progress, ReplicaEffects::default())
         });
         let Some(progress) = progress else {
@@ -432,14 +421,15 @@ impl PartitionState {
     }
 
     /// Advances a cleaning. Retention is suspended during a cleaning, so it runs as soon as the
-    /// cleaning is done.
+    /// cleaning is done, if it `may_delete`.
     fn continue_cleaning(
         &mut self,
         cleaning: &Cleaning,
+        may_delete: bool,
         now: Now,
     ) -> Result<CleaningProgress, LogError> {
         let progress = self.log.continue_cleaning(cleaning, now)?;
-        if matches!(progress, CleaningProgress::Done(_)) {
+        if may_delete && matches!(progress, CleaningProgress::Done(_)) {
             self.enforce_retention(now)?;
         }
         Ok(progress)

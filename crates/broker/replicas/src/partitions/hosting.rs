@@ -25,6 +25,8 @@ const ISR_CHECK_INTERVAL: Duration = Duration::from_secs(1);
 /// Maximum delay before retention runs again after it has skipped a partition that was locked by a
 /// slow disk operation.
 const RETENTION_RETRY_DELAY: Duration = Duration::from_secs(10);
+/// The delay before retention runs again if the settings may have been outdated.
+const SUSPENDED_RETENTION_DELAY: Duration = Duration::from_secs(10);
 /// Delay before the first check for hanging transactions.
 const OPEN_TRANSACTIONS_DELAY: Duration = Duration::from_secs(10);
 
@@ -126,9 +128,12 @@ impl Replicas {
             .live_config(&self.shared.image.load())
             .log
             .producer_id_expiration_ms;
-        let mut next_removal = None;
+        let suspended = self.directories_awaiting_settings(cx.now.instant);
+        let mut next_removal =
+            (!suspended.is_empty()).then(|| cx.now.instant + SUSPENDED_RETENTION_DELAY);
         for hosted in self.partitions.all() {
-            let result = hosted.run_maintenance(cx.now, expiration_ms, &mut cx.effects);
+            let may_delete = !suspended.contains(&hosted.directory());
+            let result = hosted.run_maintenance(cx.now, may_delete, expiration_ms, &mut cx.effects);
             match result {
                 Ok(next) => next_removal = [next_removal, next].into_iter().flatten().min(),
                 Err(error) => {
@@ -257,17 +262,20 @@ impl PartitionState {
 }
 
 impl HostedPartition {
-    /// Applies retention, expires producers and queues deleted segments for removal. Returns when
-    /// it must run again.
+    /// Applies retention if it `may_delete`, expires producers and queues deleted segments for
+    /// removal. Returns when it must run again.
     fn run_maintenance(
         self: &Arc<Self>,
         now: Now,
+        may_delete: bool,
         producer_expiration_ms: i64,
         effects: &mut Effects,
     ) -> Result<Option<types::Instant>, LogError> {
         let maintained = self.change_unless_stalled(now, effects, |hosted| {
             let mut work = || -> Result<_, LogError> {
-                hosted.enforce_retention(now)?;
+                if may_delete {
+                    hosted.enforce_retention(now)?;
+                }
                 hosted.log.delete_segments_below_start(now)?;
                 hosted
                     .log

@@ -11,13 +11,14 @@ use protocol::Text;
 use replica_core::BrokerView;
 use settings::BrokerConfig;
 use timeline::Timeline;
-use types::{BrokerEpoch, BrokerId, Uuid};
+use types::{BrokerEpoch, BrokerId, Instant, Uuid};
 
 use crate::monitoring::counters::Counters;
+use crate::runtime::agreed_retention::SurveyedRetention;
 use crate::runtime::calls::Target;
 use crate::runtime::controllers::Controllers;
 use crate::runtime::deadlines::Deadlines;
-use crate::runtime::sync::Swap;
+use crate::runtime::sync::{Mutex, Swap};
 
 /// The services that all components of a broker use. Components cannot reach each other through it.
 pub struct Shared {
@@ -26,9 +27,8 @@ pub struct Shared {
     pub config: Arc<BrokerConfig>,
     /// The text of the [`settings::RetentionDefaults`] in `config`.
     pub retention_defaults: Text,
-    /// The text of the defaults that apply while the metadata has no agreed ones. `None` until this
-    /// broker has asked the other brokers for theirs.
-    pub surveyed_retention: Swap<Option<String>>,
+    /// Applies while the metadata has no agreed retention defaults.
+    pub surveyed_retention: Swap<SurveyedRetention>,
     /// Unset while the log directories are new and no controller has reported the cluster ID.
     pub cluster_id: OnceLock<String>,
     /// The ID of the first log directory. It tells this broker's metadata fetches from those of a
@@ -37,6 +37,8 @@ pub struct Shared {
     /// Randomness for IDs that must be unique and unpredictable.
     pub entropy: Arc<dyn Entropy>,
     pub image: Swap<Image>,
+    /// See [`Self::note_metadata_current`]. A leaf lock.
+    pub metadata_current_at: Mutex<Instant>,
     pub controllers: Controllers,
     pub clock: ClusterClock,
     pub deadlines: Deadlines,

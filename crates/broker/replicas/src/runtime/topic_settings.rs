@@ -9,14 +9,17 @@ use std::time::Duration;
 
 use environment::{ConnectionRates, Output};
 use metadata::internal_topics::{REMOTE_LOG_METADATA, SHARE_GROUP_STATE};
-use metadata::{Config, ConfigResource, Delta, Image};
+use metadata::{ConfigResource, Delta, Image};
 use partition_log::LogConfig;
 use quota_core::AddressLimits;
 use replica_core::{Durability, ReplicaSettings};
-use settings::{BrokerConfig, TopicConfig};
+use settings::{BrokerConfig, DEFAULT_POLICY_KEY, TopicConfig};
 
 use crate::partitions::PartitionSettings;
+use crate::runtime::agreed_retention::DefaultPolicy;
 use crate::runtime::shared::Shared;
+
+const POLICY: &str = "cleanup.policy";
 
 impl Shared {
     /// Returns a lookup function for the settings that an operator has stored for this broker.
@@ -107,12 +110,16 @@ impl Shared {
         let is_catalogue = topic == REMOTE_LOG_METADATA && self.config.tiering.enabled;
         let flushes_before_deletion = topic == SHARE_GROUP_STATE;
         let may_delete = !image.has_unaccepted_rollback();
-        let is_policy_shared = is_policy_shared(image, topic);
+        let has_own_policy = (image.topic_config(topic)).is_some_and(|it| it.contains_key(POLICY));
+        let default_policy = self.agreed_retention(image).default_policy();
+        let is_policy_confirmed = has_own_policy || default_policy != DefaultPolicy::Unconfirmed;
+        let is_policy_replaced = !has_own_policy && default_policy == DefaultPolicy::Replaced;
+        let is_policy_shared = has_own_policy || is_policy_confirmed && !has_broker_policy(image);
         let mut topic = self.topic_config(image, topic);
         topic.unclean_leader_election_enable &= may_delete;
         let flushed = topic.flush_messages == 1;
         let policy = topic.cleanup_policy;
-        let has_retention = policy.delete && !is_catalogue && may_delete;
+        let has_retention = policy.delete && !is_catalogue && may_delete && is_policy_confirmed;
         let log = LogConfig {
             segment_bytes: topic.segment_bytes.into(),
             segment_ms: milliseconds(match policy.compact {
@@ -124,7 +131,7 @@ impl Shared {
             segment_index_bytes: topic.segment_index_bytes.into(),
             index_interval_bytes: topic.index_interval_bytes.into(),
             compacted: policy.compact,
-            only_compacted: policy.compact && !policy.delete,
+            only_compacted: (policy.compact || is_policy_replaced) && !policy.delete,
             is_delete_policy_shared: policy.delete && is_policy_shared,
             min_compaction_lag_ms: milliseconds(topic.min_compaction_lag_ms),
             max_compaction_lag_ms: (topic.max_compaction_lag_ms != i64::MAX)
@@ -166,18 +173,16 @@ impl Shared {
             stray_percent_max,
             last_rollback: image.last_rollback(),
             has_unaccepted_rollback: !may_delete,
-            is_cleanable: policy.compact && may_delete,
+            is_cleanable: policy.compact && may_delete && is_policy_confirmed,
         }
     }
 }
 
-/// Returns whether the cleanup policy of `topic` is its own, or no broker has a dynamic one. The
-/// policy in a broker's file deletes only what the agreed one does.
-fn is_policy_shared(image: &Image, topic: &str) -> bool {
-    let sets = |config: Option<&Config>, key| config.is_some_and(|it| it.contains_key(key));
-    let mut brokers = image.brokers().keys().map(|id| ConfigResource::broker(*id));
-    sets(image.topic_config(topic), "cleanup.policy")
-        || !brokers.any(|it| sets(image.config(&it), "log.cleanup.policy"))
+/// Returns whether any broker has a dynamic cleanup policy of its own.
+fn has_broker_policy(image: &Image) -> bool {
+    let mut configs =
+        (image.brokers().keys()).filter_map(|id| image.config(&ConfigResource::broker(*id)));
+    configs.any(|it| it.contains_key(DEFAULT_POLICY_KEY))
 }
 
 fn milliseconds(value: i64) -> Duration {

@@ -310,7 +310,8 @@ impl<'a> TieredReplica<'a> {
     async fn apply_retention(&self, view: LeaderView) -> Result<LeaderView, TierProblem> {
         let log = self.task.remote_log(self.shard, &self.partition)?;
         let start = log.retained_start(&view.lineage, view.local_bytes, view.retention);
-        if !view.is_tiered || start <= view.lineage.log_start {
+        let is_current = (self.task.shared).has_current_settings(self.task.now().instant);
+        if !view.is_tiered || start <= view.lineage.log_start || !is_current {
             return Ok(view);
         }
         // A restored catalogue may have the deletions, ages and sizes of another history.

@@ -378,6 +378,22 @@ fn retention_that_is_not_in_effect_causes_a_warning() {
 }
 
 #[test]
+fn paused_retention_causes_one_warning() {
+    let paused = (metadata::AGREED_RETENTION_KEY, metadata::RETENTION_PAUSED);
+    let report = BrokerReport {
+        retention_settings: [(paused.0.into(), paused.1.into())].into(),
+        ..healthy_report()
+    };
+    let warnings = status([Ok(healthy_report()), Ok(report)])
+        .findings()
+        .warnings;
+    let [warning] = &warnings[..] else {
+        panic!("{warnings:?}");
+    };
+    assert!(warning.contains("delete nothing on broker 5"), "{warning}");
+}
+
+#[test]
 fn different_clock_is_a_warning() {
     let behind = BrokerReport {
         clock_error_ms: -3_599_990,
