@@ -12,7 +12,6 @@ use environment::{
     CallError, CallId, Clock, ConnectionInfo, Entropy, Event, JobId, Lane, Node, Output, Reply,
     RequestId, Response,
 };
-use metadata::internal_topics::REMOTE_LOG_METADATA;
 use metadata::{Endpoint, Image};
 use partition_log::{LogDirectory, OfflineDirectory};
 use replica_core::AckOutcome;
@@ -24,7 +23,7 @@ use replicas::runtime::agreed_retention::SurveyedRetention;
 use replicas::runtime::calls::CallIds;
 use replicas::runtime::context::Context;
 use replicas::runtime::controllers::{Controllers, Voter};
-use replicas::runtime::deadlines::{Deadlines, Task, TimerEvent};
+use replicas::runtime::deadlines::Deadlines;
 use replicas::runtime::shared::Shared;
 use replicas::runtime::sync::Swap;
 use replicas::waiting::Waiter;
@@ -40,7 +39,7 @@ use crate::cluster::lifecycle::{Lifecycle, LifecycleListener, Registration};
 use crate::cluster::metadata_log::MetadataFetcher;
 use crate::cluster::retention_survey::RetentionSurvey;
 use crate::coordinator::Coordinators;
-use crate::discovery::{Discovery, leader_queries, topic_creation};
+use crate::discovery::{Discovery, leader_queries};
 use crate::dispatch::gate::RequestGate;
 use crate::dispatch::versions;
 use crate::groups::jobs::GroupJobs;
@@ -54,6 +53,7 @@ use crate::security::listeners::{ListenerSecurity, SecurityPlatform};
 use crate::share::state::ShareCoordinator;
 use crate::share::{self, Shares};
 use crate::timeline_sync::TimelineSync;
+use crate::timers::fire_deadline;
 use crate::transactions::availability::RejectedTransactions;
 use crate::transactions::hanging::HangingTransactions;
 use crate::transactions::markers::MarkerSender;
@@ -142,6 +142,11 @@ fn new_incarnation_id(entropy: &dyn Entropy) -> IncarnationId {
     IncarnationId::from_u128(u128::from_be_bytes(bytes) | 1 << 100)
 }
 
+fn highest_controller_epoch(directories: &[LogDirectory]) -> ControllerEpoch {
+    let epochs = directories.iter().map(LogDirectory::controller_epoch);
+    epochs.max().unwrap_or(ControllerEpoch::NONE)
+}
+
 fn new_shared(parts: &BrokerParts) -> Shared {
     Shared {
         retention_defaults: parts.config.retention_defaults().into(),
@@ -185,8 +190,7 @@ impl Broker {
         }
         let incarnation = new_incarnation_id(&*parts.entropy);
         let registration = Registration::new(incarnation, &config, parts.endpoints, &directories);
-        let controller_epochs = directories.iter().map(LogDirectory::controller_epoch);
-        let controller_epoch = controller_epochs.max().unwrap_or(ControllerEpoch::NONE);
+        let controller_epoch = highest_controller_epoch(&directories);
 
         let calls = CallIds::default();
         let replicas = Arc::new(Replicas::new(
@@ -355,101 +359,6 @@ impl Broker {
             }
             Waiter::Nobody => {}
         }
-    }
-
-    fn on_tiering_timer(&self, cx: &mut Context<'_>) {
-        if !self.lifecycle.has_stopped() && self.replicas.on_tiering_timer(cx) {
-            topic_creation::create_internal_topic(&self.discovery, cx, REMOTE_LOG_METADATA);
-        }
-    }
-
-    /// Checks the ISRs and the resources of this broker, and samples the consumer lag.
-    fn run_monitors(&self, cx: &mut Context<'_>) {
-        self.replicas.check_peer_contact(cx);
-        self.replicas.check_isrs(cx);
-        self.replicas.remove_due_files(cx);
-        if self.replicas.check_for_hangs() {
-            self.replicas.record_hang(cx.now);
-            self.lifecycle.heartbeat_now(self, cx);
-        }
-        self.timeline_sync.tick(cx);
-        self.background.defer(cx, |broker, cx| {
-            broker.replicas.check_slow_disks(cx);
-            broker.replicas.check_disk_space(cx);
-            broker.replicas.check_file_descriptors(cx);
-            broker.replicas.check_frozen_logs();
-            let closed = broker.security.closed_listeners();
-            broker.replicas.check_listeners(cx, !closed.is_empty());
-            broker.replicas.send_directory_assignments(cx);
-            broker.leader_lag.tick(&broker.replicas.partitions, cx.now);
-            broker.lag_exporter.tick(cx);
-        });
-    }
-
-    fn on_deadline(&self, cx: &mut Context<'_>, event: TimerEvent) {
-        match event {
-            TimerEvent::Fetch(session, serial) => self.fetches.expire(cx, &session, serial),
-            TimerEvent::WatermarkUpdate(session) => {
-                self.fetches.send_watermark_update(cx, &session)
-            }
-            TimerEvent::ThrottledFetch(session) => self.fetches.retry_throttled(cx, &session),
-            TimerEvent::Produce(pending) => produce::expire(&self.shared, &pending, cx.out),
-            TimerEvent::Delete(pending) => delete_records::expire(&pending, cx.out),
-            TimerEvent::Markers(pending) => write_txn_markers::expire(&pending, cx.out),
-            TimerEvent::Verification(number) => self.verifications.retry_verification(cx, number),
-            TimerEvent::Share(number) => self.shares.on_timer(cx, number),
-            TimerEvent::TieringTask(number) => self.replicas.on_tiering_task_timer(cx, number),
-            TimerEvent::FetcherBackoff(session) => self.replicas.on_fetch_timer(cx, session),
-            TimerEvent::Metadata(parked) => topic_creation::expire(&self.discovery, cx, parked),
-            TimerEvent::Task(Task::Lifecycle) => self.lifecycle.send_due_requests(self, cx),
-            TimerEvent::Task(Task::Forward) => self.forwarding.resend_pending(cx),
-            TimerEvent::Task(Task::OpenLogs) => self.open_deferred_logs(cx),
-            TimerEvent::Task(Task::PostponedLogs) => self.open_postponed_logs(cx),
-            TimerEvent::Task(Task::Retention) => self.replicas.enforce_retention(cx),
-            TimerEvent::Task(Task::RetentionSurvey) => self.retention_survey.start(self, cx),
-            TimerEvent::Task(Task::RemovedLogs) => self.replicas.check_removed_logs(cx),
-            TimerEvent::Task(Task::Creation) => topic_creation::retry_creation(&self.discovery, cx),
-            TimerEvent::Task(Task::LeaderQueries) => leader_queries::recheck(&self.discovery, cx),
-            TimerEvent::Task(Task::Flush) => self.replicas.on_flush_timer(cx),
-            TimerEvent::Task(Task::Checkpoint) => self.replicas.checkpoint(cx),
-            TimerEvent::Task(Task::Proposals) => self.replicas.send_proposals(cx),
-            TimerEvent::Task(Task::DirectoryAssignments) => {
-                self.replicas.send_directory_assignments(cx)
-            }
-            TimerEvent::Task(Task::Lag) => self.run_monitors(cx),
-            TimerEvent::Task(Task::Timeline) => self.timeline_sync.tick(cx),
-            TimerEvent::Task(Task::FreeSpace) => self.replicas.sample_free_space(cx),
-            TimerEvent::Task(Task::Scrub) => self.replicas.on_scrub_timer(cx),
-            TimerEvent::Task(Task::Compact) => self.replicas.on_compaction_timer(cx),
-            TimerEvent::Task(Task::CompactStep) => self.replicas.on_compaction_step_timer(cx),
-            TimerEvent::Task(Task::MoveReplicas) => self.replicas.on_move_timer(cx),
-            TimerEvent::Task(Task::Departures) => self.replicas.retry_departures(cx),
-            TimerEvent::Task(Task::Tiering) => self.on_tiering_timer(cx),
-            TimerEvent::Task(Task::Repair) => self.replicas.on_repair_timer(cx),
-            TimerEvent::Task(Task::SkippedGaps) => self.replicas.search_for_skipped_gaps(cx),
-            TimerEvent::Task(Task::SizeComparisons) => self.replicas.compare_sizes(cx),
-            TimerEvent::Task(Task::Transactions) => {
-                self.hanging_transactions.check_open_transactions(cx)
-            }
-            TimerEvent::Task(Task::TransactionOutcomes) => {
-                self.hanging_transactions.look_up_outcomes(cx)
-            }
-            TimerEvent::Task(Task::OffsetFetches) => self.offset_limits.on_retry_timer(cx),
-            TimerEvent::Task(Task::Coordinators) => {
-                self.coordinators.tick(cx);
-                self.producer_ids.refill(cx);
-            }
-        }
-    }
-}
-
-pub(crate) fn fire_deadline(broker: &Broker, cx: &mut Context<'_>, event: TimerEvent) {
-    if event.is_background() {
-        broker
-            .background
-            .defer(cx, |broker, cx| broker.on_deadline(cx, event));
-    } else {
-        broker.on_deadline(cx, event);
     }
 }
 

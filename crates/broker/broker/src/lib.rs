@@ -49,6 +49,7 @@ mod schedules;
 mod security;
 mod share;
 mod timeline_sync;
+mod timers;
 mod transactions;
 
 pub use admin::diagnostics::{Diagnostics, LogLevelChanges};

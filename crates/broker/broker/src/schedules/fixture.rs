@@ -246,7 +246,7 @@ impl Fixture {
         for event in self.broker.shared.deadlines.take_due(now.instant) {
             // Skip periodic tasks, because they contact a controller and the tests have none.
             if !matches!(event, TimerEvent::Task(_)) {
-                crate::broker::fire_deadline(&self.broker, &mut cx, event);
+                crate::timers::fire_deadline(&self.broker, &mut cx, event);
             }
         }
         self.broker.run_effects(&mut cx);

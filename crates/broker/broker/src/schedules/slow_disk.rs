@@ -150,7 +150,7 @@ fn maintenance_does_not_run_on_the_timer_thread() {
         let (instant, wall) = (Instant(0), Timestamp(0));
         let mut cx = Context::new(Now { instant, wall }, &mut out);
         let event = TimerEvent::Task(Task::Retention);
-        crate::broker::fire_deadline(&fixture.broker, &mut cx, event);
+        crate::timers::fire_deadline(&fixture.broker, &mut cx, event);
         assert!(matches!(out[..], [Output::Defer(_)]), "{out:?}");
     });
 }
