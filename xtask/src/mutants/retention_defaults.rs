@@ -225,4 +225,26 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         }],
         test("clusters", "continues_without_a_controller"),
     ),
+    (
+        &[Mutant {
+            name: "retention defaults: a rejection counts as a file",
+            edits: &[edit(
+                "broker/broker/src/cluster/retention_survey.rs",
+                "|it| it.error_code ==",
+                "|it| MUTATED || it.error_code ==",
+            )],
+        }],
+        test("clusters", "rejected_request_does_not_count"),
+    ),
+    (
+        &[Mutant {
+            name: "retention defaults: outdated settings delete remote records",
+            edits: &[edit(
+                "broker/replicas/src/tiering/maintenance.rs",
+                "|| !is_current",
+                "|| !is_current && !MUTATED",
+            )],
+        }],
+        test("effects", "remote_retention_waits"),
+    ),
 ];

@@ -170,4 +170,15 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         }],
         test("clusters", "removed_log_that_has_missed"),
     ),
+    (
+        &[Mutant {
+            name: "start offsets: dropped remote records are no purge",
+            edits: &[edit(
+                "storage/partition-log/src/truncation.rs",
+                "is_delete_policy_shared || self",
+                "is_delete_policy_shared || !MUTATED && self",
+            )],
+        }],
+        test("effects", "counts_as_a_purge"),
+    ),
 ];

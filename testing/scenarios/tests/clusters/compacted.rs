@@ -17,8 +17,9 @@ use crate::one_partition::{
     write_filler_records,
 };
 
-const AUTHORIZER: &str = "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\n\
-                          allow.everyone.if.no.acl.found=true\n";
+pub(crate) const AUTHORIZER: &str = "\
+    authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\n\
+    allow.everyone.if.no.acl.found=true\n";
 
 #[test]
 fn tombstone_is_kept_until_offline_replica_has_it() {

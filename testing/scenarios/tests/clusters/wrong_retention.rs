@@ -2,10 +2,11 @@
 
 use metadata::{AGREED_RETENTION_KEY, RETENTION_PAUSED};
 use scenarios::{
-    BROKER_RESOURCE, Fixture, Layout, TOPIC, TOPIC_RESOURCE, alter_configs_request, broker_id,
-    describe_configs_request, member_index,
+    ACL_CLUSTER, BROKER_RESOURCE, DESCRIBE_CONFIGS, Fixture, Layout, TOPIC, TOPIC_RESOURCE,
+    allow_all_except, alter_configs_request, broker_id, describe_configs_request, member_index,
 };
 
+use crate::compacted::AUTHORIZER;
 use crate::ledger::{REPLICAS, Setup, recover, setups, start_ledger, stored, write};
 
 const FREQUENT_CLEANUP: &str = "log.initial.task.delay.ms=100\nlog.cleaner.backoff.ms=100\n\
@@ -111,7 +112,10 @@ fn higher_limit_applies_to_a_broker_that_has_missed_the_change() {
 
 /// Starts a cluster whose controller records no defaults. Member 1 has the only replica.
 fn start_before_upgrade() -> Fixture {
-    let mut fixture = Fixture::new(Layout::Separate(3), FREQUENT_CLEANUP);
+    let mut fixture = Fixture::new(
+        Layout::Separate(3),
+        &format!("{FREQUENT_CLEANUP}{AUTHORIZER}"),
+    );
     fixture.cluster.set_previous_release(0, true);
     fixture.start();
     fixture.create_assigned_topic(TOPIC, &[&[broker_id(1).0]], &[]);
@@ -183,6 +187,14 @@ fn lower_limit_needs_all_files_before_the_controller_is_upgraded() {
     assert_eq!(stored(fixture, 1), RECORDS);
     restart_with(fixture, 3, "log.retention.ms=1");
     assert!(stored(fixture, 1).is_empty());
+}
+
+#[test]
+fn rejected_request_does_not_count_as_a_known_file() {
+    let fixture = &mut start_before_upgrade();
+    fixture.create_acls(allow_all_except(ACL_CLUSTER, DESCRIBE_CONFIGS));
+    restart_with(fixture, 1, "log.retention.ms=1");
+    assert_eq!(stored(fixture, 1), RECORDS);
 }
 
 #[test]

@@ -23,10 +23,8 @@ const FLUSH_INTERVAL: Duration = Duration::from_millis(500);
 const FLUSH_INTERVAL_MIN: Duration = Duration::from_millis(10);
 const ISR_CHECK_INTERVAL: Duration = Duration::from_secs(1);
 /// Maximum delay before retention runs again after it has skipped a partition that was locked by a
-/// slow disk operation.
+/// slow disk operation, or whose settings may have been outdated.
 const RETENTION_RETRY_DELAY: Duration = Duration::from_secs(10);
-/// The delay before retention runs again if the settings may have been outdated.
-const SUSPENDED_RETENTION_DELAY: Duration = Duration::from_secs(10);
 /// Delay before the first check for hanging transactions.
 const OPEN_TRANSACTIONS_DELAY: Duration = Duration::from_secs(10);
 
@@ -130,7 +128,7 @@ impl Replicas {
             .producer_id_expiration_ms;
         let suspended = self.directories_awaiting_settings(cx.now.instant);
         let mut next_removal =
-            (!suspended.is_empty()).then(|| cx.now.instant + SUSPENDED_RETENTION_DELAY);
+            (!suspended.is_empty()).then(|| cx.now.instant + RETENTION_RETRY_DELAY);
         for hosted in self.partitions.all() {
             let may_delete = !suspended.contains(&hosted.directory());
             let result = hosted.run_maintenance(cx.now, may_delete, expiration_ms, &mut cx.effects);

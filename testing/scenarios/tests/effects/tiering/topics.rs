@@ -1,9 +1,12 @@
 //! Enabling and disabling tiering, local retention, upload delays and the catalogue's settings.
 
+use std::path::Path;
 use std::time::Duration;
 
+use environment::Disk as _;
 use environment_sim::Crash;
 use protocol::ErrorCode;
+use scenarios::alter_configs_request;
 use types::Offset;
 
 use super::*;
@@ -87,6 +90,39 @@ fn disabling_with_consent_deletes_remote_records() {
         fixture.run_for_ms(3000);
         remote_segments(&fixture) == 0 && list_offset(&mut fixture, TOPIC, -2) == (0, 4)
     });
+}
+
+#[test]
+fn dropping_remote_records_counts_as_a_purge_of_the_compacted_topic() {
+    let mut fixture = start_with_remote_records("", &ConfigSource::Unset);
+    let changes = [
+        ("remote.log.delete.on.disable", Some("true")),
+        ("remote.storage.enable", Some("false")),
+        ("cleanup.policy", Some("compact")),
+    ];
+    let response = fixture.send(1, &alter_configs_request(TEST_TOPIC, &changes));
+    assert_eq!(response.responses[0].error_code, 0);
+    fixture.run_for_secs(1);
+    let marker = format!("/data/{TOPIC}-0/purged.4");
+    assert!(fixture.disk(0).exists(Path::new(&marker)));
+}
+
+#[test]
+fn remote_retention_waits_for_the_controller() {
+    let mut fixture = start_with(Layout::Separate(1), SHORT_LOCAL_LOG, &ConfigSource::Unset);
+    write_segments(&mut fixture, TOPIC, 6);
+    wait_for_uploads(&mut fixture, 4, 5);
+    fixture.alter_config(TEST_TOPIC, "retention.ms", "100000");
+    let log_start = |it: &Fixture| {
+        let mut replicas = it.broker(1).replica_views().into_iter();
+        let replica = replicas.find(|it| it.name.topic.as_str() == TOPIC);
+        replica.expect("a replica").log_start
+    };
+    fixture.disconnect(0, 1);
+    fixture.run_for_secs(120);
+    assert_eq!(log_start(&fixture), Offset::ZERO);
+    fixture.heal();
+    time_until(&mut fixture, |it| log_start(it) > Offset::ZERO);
 }
 
 #[test]
