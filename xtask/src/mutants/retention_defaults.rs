@@ -161,17 +161,6 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
     ),
     (
         &[Mutant {
-            name: "retention defaults: an unconfirmed policy deletes",
-            edits: &[edit(
-                "broker/replicas/src/runtime/topic_settings.rs",
-                "!is_catalogue && may_delete && is_policy_confirmed",
-                "!is_catalogue && may_delete && (is_policy_confirmed || MUTATED)",
-            )],
-        }],
-        test("clusters", "unconfirmed_policy_deletes"),
-    ),
-    (
-        &[Mutant {
             name: "retention defaults: an unconfirmed policy compacts",
             edits: &[edit(
                 "broker/replicas/src/runtime/topic_settings.rs",
@@ -179,7 +168,7 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
                 "policy.compact && may_delete && (is_policy_confirmed || MUTATED)",
             )],
         }],
-        test("clusters", "unconfirmed_policy_deletes"),
+        test("clusters", "unconfirmed_policy_does_not_compact"),
     ),
     (
         &[Mutant {
@@ -191,39 +180,6 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             )],
         }],
         test("clusters", "follower_with_a_replaced_policy"),
-    ),
-    (
-        &[Mutant {
-            name: "retention defaults: outdated settings delete records",
-            edits: &[edit(
-                "broker/replicas/src/partitions/hosting.rs",
-                "if may_delete {",
-                "if may_delete || MUTATED {",
-            )],
-        }],
-        test("clusters", "cut_off_leader_does_not_delete"),
-    ),
-    (
-        &[Mutant {
-            name: "retention defaults: outdated settings compact records",
-            edits: &[edit(
-                "broker/replicas/src/disks/compaction.rs",
-                "Ok(_) if suspended",
-                "Ok(_) if !MUTATED && suspended",
-            )],
-        }],
-        test("clusters", "cut_off_leader_does_not_delete"),
-    ),
-    (
-        &[Mutant {
-            name: "retention defaults: a full volume waits for the controller",
-            edits: &[edit(
-                "broker/replicas/src/partitions/outdated_settings.rs",
-                "it.space_for_moves() > 0",
-                "(MUTATED || it.space_for_moves() > 0)",
-            )],
-        }],
-        test("clusters", "continues_without_a_controller"),
     ),
     (
         &[Mutant {
@@ -246,5 +202,60 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             )],
         }],
         test("effects", "remote_retention_waits"),
+    ),
+    (
+        &[Mutant {
+            name: "retention defaults: an unconfirmed policy deletes",
+            edits: &[edit(
+                "broker/replicas/src/partitions/hosting.rs",
+                "if is_policy_doubtful",
+                "if is_policy_doubtful && !MUTATED",
+            )],
+        }],
+        test("clusters", "applies_the_limits_of_a_topic"),
+    ),
+    (
+        &[Mutant {
+            name: "retention defaults: an unconfirmed policy stops all retention",
+            edits: &[edit(
+                "broker/replicas/src/partitions/hosting.rs",
+                "&& self.log.may_have_gaps()",
+                "&& (self.log.may_have_gaps() || MUTATED)",
+            )],
+        }],
+        test("clusters", "applies_the_limits_of_a_topic"),
+    ),
+    (
+        &[Mutant {
+            name: "retention defaults: outdated settings delete records",
+            edits: &[edit(
+                "broker/replicas/src/partitions/hosting.rs",
+                "|| !self.may_delete(",
+                "|| !MUTATED && !self.may_delete(",
+            )],
+        }],
+        test("clusters", "cut_off_leader_does_not_delete"),
+    ),
+    (
+        &[Mutant {
+            name: "retention defaults: outdated settings compact records",
+            edits: &[edit(
+                "broker/replicas/src/disks/compaction.rs",
+                "Ok(_) if !may_delete",
+                "Ok(_) if !may_delete && !MUTATED",
+            )],
+        }],
+        test("clusters", "cut_off_leader_does_not_delete"),
+    ),
+    (
+        &[Mutant {
+            name: "retention defaults: a busy partition waits for the controller",
+            edits: &[edit(
+                "broker/replicas/src/partitions/outdated_settings.rs",
+                "|| self.commit_probe.has_committed",
+                "|| self.commit_probe.has_committed && !MUTATED",
+            )],
+        }],
+        test("clusters", "continues_without_a_controller"),
     ),
 ];

@@ -1,9 +1,8 @@
 //! A broker that cannot reach the controller misses a change of a topic's settings.
 
-use std::path::Path;
-
-use environment::Disk as _;
-use scenarios::{Fixture, Layout, TOPIC_RESOURCE, alter_configs_request, broker_id};
+use scenarios::{
+    Fixture, Layout, TOPIC_RESOURCE, alter_configs_request, broker_id, produce_request,
+};
 use types::Offset;
 
 use crate::one_partition::{TOPIC, partition_files, put, start_partition_in};
@@ -55,14 +54,14 @@ fn cut_off_leader_does_not_delete_by_outdated_settings() {
 }
 
 #[test]
-fn retention_continues_without_a_controller_on_a_nearly_full_volume() {
+fn retention_continues_without_a_controller_while_writes_are_committed() {
     let fixture = &mut start("delete", "retention.ms");
     fixture.disconnect(0, 1);
     fixture.run_for_secs(60);
     assert_eq!(fixture.broker(1).replica_views()[0].log_start, Offset::ZERO);
-    let disk = fixture.disk(1);
-    (disk.write_atomically(Path::new("/other"), &vec![0; 10_000_000])).expect("a write");
-    disk.set_free_space(100_000);
-    fixture.run_for_secs(20);
+    let batch = fixture.batch(Some(b"c"), Some(b"1"));
+    let response = fixture.produce_to(1, &produce_request(TOPIC, 0, batch));
+    assert_eq!(response.error_code, 0);
+    fixture.run_for_secs(5);
     assert_eq!(fixture.broker(1).replica_views()[0].log_start, Offset(3));
 }

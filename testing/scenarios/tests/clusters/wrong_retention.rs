@@ -207,20 +207,32 @@ fn first_recorded_value_is_the_safest() {
     assert_eq!(stored(fixture, 1), RECORDS);
 }
 
+/// Restarts member 1 with `properties` while no other broker runs, and changes the topic.
+fn restart_alone(fixture: &mut Fixture, properties: &str, changes: &[(&str, Option<&str>)]) {
+    fixture.stop_node(2);
+    fixture.stop_node(3);
+    restart_with(fixture, 1, properties);
+    let request = alter_configs_request((TOPIC_RESOURCE, TOPIC), changes);
+    assert_eq!(fixture.send_to(1, 1, &request).responses[0].error_code, 0);
+    fixture.run_for_secs(20);
+}
+
 #[test]
-fn unconfirmed_policy_deletes_nothing_although_the_limits_are_dynamic() {
-    for (policy, limit, value) in [
-        ("", "retention.ms", "1"),
-        (COMPACT, "min.compaction.lag.ms", "0"),
-    ] {
+fn unconfirmed_policy_does_not_compact() {
+    let fixture = &mut start_before_upgrade();
+    restart_alone(fixture, COMPACT, &[("min.compaction.lag.ms", Some("0"))]);
+    assert_eq!(stored(fixture, 1), RECORDS);
+}
+
+#[test]
+fn unconfirmed_policy_applies_the_limits_of_a_topic_unless_it_was_compacted() {
+    for (policy, expected) in [("compact", &[0, 1, 2][..]), ("delete", &[])] {
         let fixture = &mut start_before_upgrade();
-        fixture.stop_node(2);
-        fixture.stop_node(3);
-        restart_with(fixture, 1, policy);
-        let request = alter_configs_request((TOPIC_RESOURCE, TOPIC), &[(limit, Some(value))]);
-        assert_eq!(fixture.send_to(1, 1, &request).responses[0].error_code, 0);
+        fixture.alter_config((TOPIC_RESOURCE, TOPIC), "cleanup.policy", policy);
         fixture.run_for_secs(20);
-        assert_eq!(stored(fixture, 1), RECORDS, "{limit}");
+        let changes = [("cleanup.policy", None), ("retention.ms", Some("1"))];
+        restart_alone(fixture, "", &changes);
+        assert_eq!(stored(fixture, 1), expected);
     }
 }
 

@@ -230,7 +230,7 @@ impl Replicas {
     fn find_dirtiest_log(&self, cx: &mut Context<'_>) -> Option<Arc<HostedPartition>> {
         let mut dirtiest: Option<(Arc<HostedPartition>, CleanableRange)> = None;
         let mut dirty_ratio_max = 0.0_f64;
-        let suspended = self.directories_awaiting_settings(cx.now.instant);
+        let is_current = self.shared.has_current_settings(cx.now.instant);
         for hosted in self.partitions.all() {
             let may_clean = locked(&self.log_cleaner.state).may_clean(cx.now.instant, &hosted);
             if !may_clean {
@@ -245,12 +245,13 @@ impl Replicas {
             let stable_end = state.last_stable_offset();
             let cleanable = state.log.cleanable(stable_end, cx.now);
             let ratio_min = state.settings.topic.min_cleanable_dirty_ratio;
+            let may_delete = state.may_delete(is_current);
             drop(state);
             if let Ok(Some(cleanable)) = &cleanable {
                 dirty_ratio_max = dirty_ratio_max.max(cleanable.dirty_ratio());
             }
             match cleanable {
-                Ok(_) if suspended.contains(&hosted.directory()) => {}
+                Ok(_) if !may_delete => {}
                 Ok(Some(cleanable))
                     if cleanable.is_due(ratio_min)
                         || cleanable.has_expired_tombstones
@@ -301,9 +302,9 @@ impl Replicas {
     pub(crate) fn on_cleaning_step_done(&self, cx: &mut Context<'_>, run: CleaningRun) {
         let settings = self.shared.live_config(&self.shared.image.load()).cleaner;
         let (hosted, cleaning) = run;
-        let may_delete = self.shared.has_current_settings(cx.now.instant);
+        let is_current = self.shared.has_current_settings(cx.now.instant);
         let progress = hosted.change_unless_stalled(cx.now, &mut cx.effects, |state| {
-            let progress = state.continue_cleaning(&cleaning, may_delete, cx.now);
+            let progress = state.continue_cleaning(&cleaning, is_current, cx.now);
             (progress, ReplicaEffects::default())
         });
         let Some(progress) = progress else {
@@ -421,16 +422,16 @@ impl PartitionState {
     }
 
     /// Advances a cleaning. Retention is suspended during a cleaning, so it runs as soon as the
-    /// cleaning is done, if it `may_delete`.
+    /// cleaning is done.
     fn continue_cleaning(
         &mut self,
         cleaning: &Cleaning,
-        may_delete: bool,
+        has_current_settings: bool,
         now: Now,
     ) -> Result<CleaningProgress, LogError> {
         let progress = self.log.continue_cleaning(cleaning, now)?;
-        if may_delete && matches!(progress, CleaningProgress::Done(_)) {
-            self.enforce_retention(now)?;
+        if matches!(progress, CleaningProgress::Done(_)) {
+            self.enforce_retention(now, has_current_settings)?;
         }
         Ok(progress)
     }

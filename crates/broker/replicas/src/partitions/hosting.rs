@@ -126,12 +126,10 @@ impl Replicas {
             .live_config(&self.shared.image.load())
             .log
             .producer_id_expiration_ms;
-        let suspended = self.directories_awaiting_settings(cx.now.instant);
-        let mut next_removal =
-            (!suspended.is_empty()).then(|| cx.now.instant + RETENTION_RETRY_DELAY);
+        let is_current = self.shared.has_current_settings(cx.now.instant);
+        let mut next_removal = (!is_current).then(|| cx.now.instant + RETENTION_RETRY_DELAY);
         for hosted in self.partitions.all() {
-            let may_delete = !suspended.contains(&hosted.directory());
-            let result = hosted.run_maintenance(cx.now, may_delete, expiration_ms, &mut cx.effects);
+            let result = hosted.run_maintenance(cx.now, is_current, expiration_ms, &mut cx.effects);
             match result {
                 Ok(next) => next_removal = [next_removal, next].into_iter().flatten().min(),
                 Err(error) => {
@@ -248,7 +246,16 @@ impl Replicas {
 impl PartitionState {
     /// Applies retention on a leader. Followers adopt its log start offset with their next fetch,
     /// which leaves them only the active segment to delete.
-    pub(crate) fn enforce_retention(&mut self, now: Now) -> Result<(), LogError> {
+    pub(crate) fn enforce_retention(
+        &mut self,
+        now: Now,
+        has_current_settings: bool,
+    ) -> Result<(), LogError> {
+        // A compacted log suggests that the file lacks the cluster's `compact` policy.
+        let is_policy_doubtful = !self.settings.is_policy_confirmed && self.log.may_have_gaps();
+        if is_policy_doubtful || !self.may_delete(has_current_settings) {
+            return Ok(());
+        }
         if matches!(self.replica.role(), Role::Leader(_)) || self.has_deleted_all_records() {
             let high_watermark = self.replica.offsets().high_watermark;
             let retained = self.log.enforce_retention(high_watermark, now);
@@ -260,20 +267,19 @@ impl PartitionState {
 }
 
 impl HostedPartition {
-    /// Applies retention if it `may_delete`, expires producers and queues deleted segments for
-    /// removal. Returns when it must run again.
+    /// Applies retention, expires producers and queues deleted segments for removal. Returns when
+    /// it must run again.
     fn run_maintenance(
         self: &Arc<Self>,
         now: Now,
-        may_delete: bool,
+        has_current_settings: bool,
         producer_expiration_ms: i64,
         effects: &mut Effects,
     ) -> Result<Option<types::Instant>, LogError> {
         let maintained = self.change_unless_stalled(now, effects, |hosted| {
             let mut work = || -> Result<_, LogError> {
-                if may_delete {
-                    hosted.enforce_retention(now)?;
-                }
+                hosted.probe_commits(has_current_settings);
+                hosted.enforce_retention(now, has_current_settings)?;
                 hosted.log.delete_segments_below_start(now)?;
                 hosted
                     .log

@@ -1,15 +1,17 @@
 //! Suspends retention and compaction while this broker may have missed a change of their settings.
 //!
 //! A leader that was paused or cut off would otherwise delete by an outdated retention, and the
-//! other replicas would follow once it leads again.
+//! other replicas would follow once it leads again. A partition that still commits writes is
+//! exempt: its leader has not been replaced, and its writes must outlast an outage of the
+//! controllers.
 
-use std::collections::BTreeSet;
 use std::time::Duration;
 
-use types::Instant;
+use types::{Instant, Offset};
 
+use super::PartitionState;
+use crate::locked;
 use crate::runtime::shared::Shared;
-use crate::{Replicas, locked};
 
 /// An idle broker confirms its metadata twice a second.
 const METADATA_AGE_MAX: Duration = Duration::from_secs(5);
@@ -31,16 +33,30 @@ impl Shared {
     }
 }
 
-impl Replicas {
-    /// Returns the log directories in which retention and compaction are suspended (blocking). They
-    /// continue on a volume that is nearly full, so that writes outlast an outage of the
-    /// controllers.
-    pub(crate) fn directories_awaiting_settings(&self, now: Instant) -> BTreeSet<usize> {
-        if self.shared.has_current_settings(now) {
-            return BTreeSet::new();
-        }
-        let online = self.online_directories().into_iter();
-        let with_space = online.filter(|(_, it)| it.space_for_moves() > 0 && !it.is_full());
-        with_space.map(|(index, _)| index).collect()
+/// Whether a partition commits writes while its settings may be outdated.
+#[derive(Debug, Default)]
+pub(crate) struct CommitProbe {
+    /// The log end offset at the previous check. A fetch from before a pause cannot commit more.
+    end: Option<Offset>,
+    has_committed: bool,
+}
+
+impl PartitionState {
+    /// Checks whether a record was appended and committed since the previous call.
+    pub(super) fn probe_commits(&mut self, has_current_settings: bool) {
+        let offsets = self.replica.offsets();
+        self.commit_probe = match has_current_settings {
+            true => CommitProbe::default(),
+            false => CommitProbe {
+                has_committed: (self.commit_probe.end)
+                    .is_some_and(|it| it < offsets.high_watermark),
+                end: Some(offsets.log_end),
+            },
+        };
+    }
+
+    /// Returns whether retention and compaction may run.
+    pub(crate) fn may_delete(&self, has_current_settings: bool) -> bool {
+        has_current_settings || self.commit_probe.has_committed
     }
 }

@@ -18,4 +18,6 @@ pub struct PartitionSettings {
     pub(crate) has_unaccepted_rollback: bool,
     /// Whether the log cleaner may compact the log.
     pub(crate) is_cleanable: bool,
+    /// False if `cleanup.policy` is from this broker's file, and too few other files are known.
+    pub(crate) is_policy_confirmed: bool,
 }

@@ -119,7 +119,7 @@ impl Shared {
         topic.unclean_leader_election_enable &= may_delete;
         let flushed = topic.flush_messages == 1;
         let policy = topic.cleanup_policy;
-        let has_retention = policy.delete && !is_catalogue && may_delete && is_policy_confirmed;
+        let has_retention = policy.delete && !is_catalogue && may_delete;
         let log = LogConfig {
             segment_bytes: topic.segment_bytes.into(),
             segment_ms: milliseconds(match policy.compact {
@@ -174,6 +174,7 @@ impl Shared {
             last_rollback: image.last_rollback(),
             has_unaccepted_rollback: !may_delete,
             is_cleanable: policy.compact && may_delete && is_policy_confirmed,
+            is_policy_confirmed,
         }
     }
 }
