@@ -195,6 +195,9 @@ impl Fixture {
             registration_record(FOLLOWER, FOLLOWER_EPOCH, Uuid::from_u128(2)),
         ];
         records.extend(topic_records("topic", TOPIC_ID));
+        // Without agreed retention defaults, the broker would compact nothing.
+        let defaults = fixture.broker.shared.retention_defaults.to_string();
+        records.extend(fixture.broker.image().agreed_retention_record(defaults));
         fixture.tick(Duration::ZERO);
         fixture.commit_metadata(&records);
         let mut out = Vec::new();
