@@ -8,6 +8,7 @@ use super::faults::monitor_nodes;
 use super::topics::{INTERNAL_TOPICS, QUEUE, TRACKED_TOPICS};
 use super::{Context, NODES, TIMEOUT};
 use crate::Failure;
+use crate::clients::producer::now_ms;
 use crate::harness::cluster::{Cluster, NewTopic, until};
 
 /// The topic in which a deletion is undone.
@@ -60,6 +61,7 @@ pub(super) fn restore_cluster(cluster: &mut Cluster, context: &Context) -> Resul
         let command = ["cluster", "declare-restore", &file];
         cluster.run_command(&command)?.require_success()?;
     }
+    context.restored_at_ms.get_or_init(now_ms);
     cluster.launch()?;
     for command in [&["accept-history"][..], &["take-store", "--yes"]] {
         until(TIMEOUT, &format!("{} succeeds", command[0]), || {

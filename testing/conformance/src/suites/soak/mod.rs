@@ -12,6 +12,7 @@ mod client;
 mod faults;
 mod groups;
 mod history;
+mod losses;
 mod mistakes;
 mod producer;
 mod reader;
@@ -24,7 +25,7 @@ mod writers;
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::{Duration, Instant};
 
 use group_workload::Check;
@@ -78,6 +79,8 @@ struct Context {
     counters: Mutex<BTreeMap<String, usize>>,
     failures: Mutex<Vec<Failure>>,
     is_stopping: AtomicBool,
+    /// When all nodes were stopped for the restore.
+    restored_at_ms: OnceLock<i64>,
 }
 
 impl Context {
@@ -154,6 +157,7 @@ fn run_load_and_checks(cluster: &mut Cluster, options: Options) -> Result<Vec<Fa
         counters: Mutex::default(),
         failures: Mutex::default(),
         is_stopping: AtomicBool::new(false),
+        restored_at_ms: OnceLock::new(),
     };
     let live = run_workloads(cluster, &context, options);
     administration::count_completed_moves(cluster, &context)?;
@@ -188,7 +192,7 @@ fn run_load_and_checks(cluster: &mut Cluster, options: Options) -> Result<Vec<Fa
             .filter(|event| !counters.contains_key(*event));
         failures.extend(absent.map(|event| format!("the run is inconclusive: it had no {event}")));
         failures.extend(audit::violations(cluster)?);
-        failures.extend(timeline::violations(&context)?);
+        failures.extend(timeline::violations(cluster, &context)?);
     }
     Ok(failures)
 }

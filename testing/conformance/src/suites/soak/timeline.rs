@@ -4,8 +4,9 @@ use protocol::messages::describe_configs::{DescribeConfigsRequest, DescribeConfi
 use timeline_core::{Cause, Event, Journal, Kind, Message};
 
 use super::client::{Client, Error, Route, check_error_code, only_element};
-use super::{Context, NODES};
+use super::{Context, NODES, losses};
 use crate::Failure;
+use crate::harness::cluster::Cluster;
 
 const BROKER_RESOURCE: i8 = 4;
 
@@ -24,7 +25,18 @@ const FORBIDDEN_CAUSES: [Cause; 4] = [
     Cause::Unknown,
 ];
 
-pub(super) fn violations(context: &Context) -> Result<Vec<Failure>, Failure> {
+pub(super) fn violations(
+    cluster: &mut Cluster,
+    context: &Context,
+) -> Result<Vec<Failure>, Failure> {
+    let restored_at_ms = context.restored_at_ms.get().copied().unwrap_or(i64::MIN);
+    let explained = losses::explained_by_restore(cluster, restored_at_ms)?;
+    let is_explained = |event: &Event| {
+        (event.changes.iter()).all(|change| {
+            let mut names = (change.partitions.iter()).map(|it| format!("{}-{it}", change.topic));
+            names.all(|name| explained.contains(&(event.at_ms, name)))
+        })
+    };
     let mut client = Client::new(context, None);
     let mut violations = Vec::new();
     for node in NODES {
@@ -38,8 +50,9 @@ pub(super) fn violations(context: &Context) -> Result<Vec<Failure>, Failure> {
         let expected = EXPECTED_CAUSES.into_iter().skip(may_have_evicted.into());
         let missing = expected.filter(|cause| events.iter().all(|it| it.cause != *cause));
         violations.extend(missing.map(|it| format!("node {node} has no event caused by {it:?}")));
-        let is_false =
-            |it: &&Event| it.kind == Kind::DataLoss || FORBIDDEN_CAUSES.contains(&it.cause);
+        let is_false = |it: &&Event| {
+            it.kind == Kind::DataLoss && !is_explained(it) || FORBIDDEN_CAUSES.contains(&it.cause)
+        };
         let unexpected = events.iter().find(is_false);
         violations.extend(unexpected.map(|it| format!("node {node} has the event {it:?}")));
     }
