@@ -158,7 +158,27 @@ fn run_steps<F>(
     outcomes
 }
 
-impl Fixture<'_> {
+impl<'a> Fixture<'a> {
+    /// Starts Kafka brokers with `settings`. Broker 0 runs `ours` after its next restart.
+    fn before_switch(
+        (ours, kafka): (&BrokerKind, &BrokerKind),
+        clients: &'a Clients,
+        broker_count: usize,
+        settings: &str,
+    ) -> Result<Self, Failure> {
+        let mut cluster = Cluster::prepare(kafka, &Layout::separate(broker_count, 1))?;
+        for id in cluster.brokers() {
+            cluster.node(id)?.append_setting(settings)?;
+        }
+        cluster.launch()?;
+        cluster.node(0)?.set_kind(ours.clone());
+        Ok(Self {
+            clients,
+            cluster,
+            acked_count: 0,
+        })
+    }
+
     fn produce_records(&mut self, count: usize) -> Result<(), Failure> {
         let lines: String = (self.acked_count..self.acked_count + count)
             .map(|number| format!("{number}\n"))

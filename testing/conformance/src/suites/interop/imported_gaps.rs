@@ -6,7 +6,7 @@ use super::{Fixture, Step, TIMEOUT, TOPIC, run_steps, start_and_await_unfencing}
 use crate::Failure;
 use crate::clients::Clients;
 use crate::harness::brokers::BrokerKind;
-use crate::harness::cluster::{Cluster, Layout, NewTopic, until};
+use crate::harness::cluster::{NewTopic, until};
 use crate::report::Outcome;
 
 const SETTINGS: &str = "log.cleaner.backoff.ms=100\nlog.segment.delete.delay.ms=0";
@@ -29,17 +29,7 @@ pub fn import_gaps(
     ];
     let mut outcomes = Vec::new();
     for steps in cases {
-        let mut cluster = Cluster::prepare(kafka, &Layout::separate(3, 1))?;
-        for id in cluster.brokers() {
-            cluster.node(id)?.append_setting(SETTINGS)?;
-        }
-        cluster.launch()?;
-        cluster.node(0)?.set_kind(ours.clone());
-        let fixture = Fixture {
-            clients,
-            cluster,
-            acked_count: 0,
-        };
+        let fixture = Fixture::before_switch((ours, kafka), clients, 3, SETTINGS)?;
         outcomes.extend(run_steps("imported gaps", &steps, fixture));
     }
     Ok(outcomes)

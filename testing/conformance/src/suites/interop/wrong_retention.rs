@@ -4,7 +4,7 @@ use super::{Fixture, Step, TIMEOUT, TOPIC, run_steps, start_and_await_unfencing}
 use crate::Failure;
 use crate::clients::Clients;
 use crate::harness::brokers::BrokerKind;
-use crate::harness::cluster::{Cluster, Layout, NewTopic, until};
+use crate::harness::cluster::{NewTopic, until};
 use crate::report::Outcome;
 
 const SETTINGS: &str = "log.retention.hours=1000\nlog.initial.task.delay.ms=100\n\
@@ -23,17 +23,7 @@ pub fn keep_retention_of_kafka(
     kafka: &BrokerKind,
     clients: &Clients,
 ) -> Result<Vec<Outcome>, Failure> {
-    let mut cluster = Cluster::prepare(kafka, &Layout::separate(2, 1))?;
-    for id in cluster.brokers() {
-        cluster.node(id)?.append_setting(SETTINGS)?;
-    }
-    cluster.launch()?;
-    cluster.node(0)?.set_kind(ours.clone());
-    let fixture = Fixture {
-        clients,
-        cluster,
-        acked_count: 0,
-    };
+    let fixture = Fixture::before_switch((ours, kafka), clients, 2, SETTINGS)?;
     Ok(run_steps("wrong retention", &STEPS, fixture))
 }
 
