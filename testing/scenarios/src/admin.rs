@@ -85,6 +85,19 @@ impl Fixture {
         assert_eq!(error, 0, "{key}: {message}");
     }
 
+    /// Sets or deletes dynamic settings through `member`.
+    #[track_caller]
+    pub fn alter_configs_through(
+        &mut self,
+        member: usize,
+        resource: Resource,
+        changes: &[(&str, Option<&str>)],
+    ) {
+        let request = alter_configs_request(resource, changes);
+        let response = self.send_to(member, 1, &request).responses.remove(0);
+        assert_eq!(response.error_code, 0, "{:?}", response.error_message);
+    }
+
     /// Changes a dynamic setting. Returns the error code and message.
     pub fn try_alter_config(
         &mut self,

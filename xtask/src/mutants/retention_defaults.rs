@@ -10,8 +10,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "retention defaults: a broker applies its own file",
             edits: &[edit(
                 "broker/replicas/src/runtime/agreed_retention.rs",
-                "*it != file",
-                "*it != file && !MUTATED",
+                "if self.replaces_nothing",
+                "if self.replaces_nothing || MUTATED",
             )],
         }],
         test("clusters", "file_of_one_broker_deletes"),
@@ -109,11 +109,33 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "retention defaults: the file applies if no broker responds",
             edits: &[edit(
                 "broker/broker/src/cluster/retention_survey.rs",
-                "if 2 * files.len()",
-                "if !MUTATED && 2 * files.len()",
+                "(2 * known.len()",
+                "(MUTATED || 2 * known.len()",
             )],
         }],
         test("clusters", "while_no_other_broker_responds"),
+    ),
+    (
+        &[Mutant {
+            name: "retention defaults: a majority does not wait for the others",
+            edits: &[edit(
+                "broker/broker/src/cluster/retention_survey.rs",
+                ">= GRACE_PERIOD",
+                ">= GRACE_PERIOD || MUTATED",
+            )],
+        }],
+        test("clusters", "wrong_majority_deletes_no_records"),
+    ),
+    (
+        &[Mutant {
+            name: "retention defaults: a former broker pauses retention forever",
+            edits: &[edit(
+                "broker/broker/src/cluster/retention_survey.rs",
+                "if is_paused",
+                "if is_paused && !MUTATED",
+            )],
+        }],
+        test("clusters", "former_broker_pauses_retention"),
     ),
     (
         &[Mutant {
@@ -121,7 +143,7 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             edits: &[edit(
                 "broker/replicas/src/runtime/agreed_retention.rs",
                 ".unwrap_or(RetentionDefaults::UNLIMITED)",
-                ".unwrap_or(if MUTATED { file } else { RetentionDefaults::UNLIMITED })",
+                ".unwrap_or(if MUTATED { own } else { RetentionDefaults::UNLIMITED })",
             )],
         }],
         test("clusters", "before_the_controller_is_upgraded"),
@@ -164,8 +186,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "retention defaults: an unconfirmed policy compacts",
             edits: &[edit(
                 "broker/replicas/src/runtime/topic_settings.rs",
-                "policy.compact && may_delete && is_policy_confirmed",
-                "policy.compact && may_delete && (is_policy_confirmed || MUTATED)",
+                "policy_status != PolicyStatus::Unconfirmed",
+                "(policy_status != PolicyStatus::Unconfirmed || MUTATED)",
             )],
         }],
         test("clusters", "unconfirmed_policy_does_not_compact"),
@@ -175,8 +197,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "retention defaults: a replaced policy adopts any start offset",
             edits: &[edit(
                 "broker/replicas/src/runtime/topic_settings.rs",
-                "|| is_policy_replaced",
-                "|| is_policy_replaced && !MUTATED",
+                "== PolicyStatus::Replaced",
+                "== PolicyStatus::Replaced && !MUTATED",
             )],
         }],
         test("clusters", "follower_with_a_replaced_policy"),
@@ -197,8 +219,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "retention defaults: outdated settings delete remote records",
             edits: &[edit(
                 "broker/replicas/src/tiering/maintenance.rs",
-                "|| !is_current",
-                "|| !is_current && !MUTATED",
+                "|| !view.may_delete",
+                "|| !view.may_delete && !MUTATED",
             )],
         }],
         test("effects", "remote_retention_waits"),
@@ -207,9 +229,9 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         &[Mutant {
             name: "retention defaults: an unconfirmed policy deletes",
             edits: &[edit(
-                "broker/replicas/src/partitions/hosting.rs",
-                "if is_policy_doubtful",
-                "if is_policy_doubtful && !MUTATED",
+                "broker/replicas/src/partitions/outdated_settings.rs",
+                "!is_policy_doubtful",
+                "(!is_policy_doubtful || MUTATED)",
             )],
         }],
         test("clusters", "applies_the_limits_of_a_topic"),
@@ -218,7 +240,7 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         &[Mutant {
             name: "retention defaults: an unconfirmed policy stops all retention",
             edits: &[edit(
-                "broker/replicas/src/partitions/hosting.rs",
+                "broker/replicas/src/partitions/outdated_settings.rs",
                 "&& self.log.may_have_gaps()",
                 "&& (self.log.may_have_gaps() || MUTATED)",
             )],
@@ -230,8 +252,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "retention defaults: outdated settings delete records",
             edits: &[edit(
                 "broker/replicas/src/partitions/hosting.rs",
-                "|| !self.may_delete(",
-                "|| !MUTATED && !self.may_delete(",
+                "if !self.may_delete(",
+                "if !MUTATED && !self.may_delete(",
             )],
         }],
         test("clusters", "cut_off_leader_does_not_delete"),
@@ -252,8 +274,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "retention defaults: a busy partition waits for the controller",
             edits: &[edit(
                 "broker/replicas/src/partitions/outdated_settings.rs",
-                "|| self.commit_probe.has_committed",
-                "|| self.commit_probe.has_committed && !MUTATED",
+                "(probe.has_committed",
+                "(probe.has_committed && !MUTATED",
             )],
         }],
         test("clusters", "continues_without_a_controller"),

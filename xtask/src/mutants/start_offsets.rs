@@ -20,9 +20,9 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         &[Mutant {
             name: "start offsets: any deletion counts as a purge",
             edits: &[edit(
-                "broker/replicas/src/runtime/topic_settings.rs",
-                "&& !has_broker_policy(image)",
-                "&& (!has_broker_policy(image) || MUTATED)",
+                "broker/replicas/src/runtime/agreed_retention.rs",
+                "!has_broker_policy(self.image)",
+                "!has_broker_policy(self.image) || MUTATED",
             )],
         }],
         test("clusters", "policy_of_its_leader_is_corrected"),
@@ -54,8 +54,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "start offsets: an error does not report a purge",
             edits: &[edit(
                 "broker/broker/src/records/fetch/read.rs",
-                "&& hosted.lock().log.starts_after_purge()",
-                "&& hosted.lock().log.starts_after_purge() && !MUTATED",
+                "starts_after_purge && fetch",
+                "starts_after_purge && !MUTATED && fetch",
             )],
         }],
         test("clusters", "follower_that_has_missed_a_purge"),
@@ -120,11 +120,22 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "start offsets: a copy deletes the kept records",
             edits: &[edit(
                 "broker/replicas/src/partitions/log_copy.rs",
-                "|| lacks_oldest_records",
-                "|| lacks_oldest_records && !MUTATED",
+                ".is_some_and(lacks_oldest_records)",
+                ".is_some_and(lacks_oldest_records) && !MUTATED",
             )],
         }],
         test("clusters", "kept_records_are_set_aside"),
+    ),
+    (
+        &[Mutant {
+            name: "start offsets: a truncation deletes the kept records",
+            edits: &[edit(
+                "broker/replicas/src/partitions/divergence.rs",
+                "&& !self.log.has_previous_records()",
+                "&& !self.log.has_previous_records() && !MUTATED",
+            )],
+        }],
+        test("clusters", "compacted_records_are_truncated"),
     ),
     (
         &[Mutant {

@@ -275,8 +275,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "substitutes: a deletion of reused offsets erases a log",
             edits: &[edit(
                 "broker/replicas/src/partitions/divergence.rs",
-                "if is_restart",
-                "if is_restart && !MUTATED",
+                "if self.predates_unclean_election",
+                "if !MUTATED && self.predates_unclean_election",
             )],
         }],
         Finder::Test {

@@ -165,7 +165,7 @@ fn new_shared(parts: &BrokerParts) -> Shared {
             .unwrap_or_default(),
         entropy: Arc::clone(&parts.entropy),
         image: Swap::from_pointee(Image::empty()),
-        metadata_current_at: Default::default(),
+        metadata_age: Arc::default(),
         controllers: Controllers::new(&parts.config, parts.voters.clone()),
         clock: Default::default(),
         deadlines: Deadlines::default(),

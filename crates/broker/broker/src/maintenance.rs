@@ -67,7 +67,7 @@ impl Broker {
     /// Returns a time such that [`Broker::image`] has all records that were committed before it.
     #[must_use]
     pub fn metadata_current_at(&self) -> Instant {
-        self.shared.metadata_current_at()
+        self.shared.metadata_age.confirmed_at()
     }
 
     /// Returns the controller that this broker believes to be active.

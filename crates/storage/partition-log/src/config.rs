@@ -18,7 +18,8 @@ pub struct LogConfig {
     pub index_interval_bytes: u64,
     /// Whether `cleanup.policy` includes `compact`.
     pub compacted: bool,
-    /// Whether `cleanup.policy` is exactly `compact`, or is that on the other brokers.
+    /// Whether `cleanup.policy` is exactly `compact`. Also set if the brokers' default policies
+    /// conflict, so that the log is neither compacted nor subject to retention.
     pub only_compacted: bool,
     /// Whether `cleanup.policy` includes `delete`, and all brokers have agreed on that.
     pub is_delete_policy_shared: bool,

@@ -27,8 +27,8 @@ fn pause_warning(reports: &BrokerReports) -> Option<String> {
     let paused = Vec::from_iter(paused.map(|(broker, _)| *broker));
     (!paused.is_empty()).then(|| {
         format!(
-            "retention paused: the retention defaults delete nothing on {} until most registered \
-             brokers have reported theirs; start the brokers that are down, remove former ones \
+            "retention paused: the retention defaults delete nothing on {} while other registered \
+             brokers have not reported theirs; start the brokers that are down, remove former ones \
              with `highwater cluster unregister ID`, and allow the brokers DescribeConfigs on the \
              cluster",
             humanize::nodes("broker", &paused)

@@ -1,16 +1,12 @@
 //! Replicas of a compacted topic whose log start offsets differ.
 
-use environment::Disk as _;
 use records::BatchBuilder;
-use scenarios::{
-    BROKER_RESOURCE, Fixture, Layout, TIMEOUT, TOPIC_RESOURCE, alter_configs_request, broker_id,
-    produce_request,
-};
+use scenarios::{BROKER_RESOURCE, Fixture, Layout, TOPIC_RESOURCE, broker_id, produce_request};
 use types::Offset;
 
 use crate::one_partition::{
-    FOLLOWER, TOPIC, delete_records, incomplete_copy_marker, kill_and_settle, put, restart_with,
-    set_cleanup_policy, start_and_settle, start_partition, start_partition_in,
+    FOLLOWER, TOPIC, delete_records, kill_and_settle, put, restart_with, set_cleanup_policy,
+    start_and_settle, start_follower_until_it_copies, start_partition, start_partition_in,
     write_filler_records,
 };
 
@@ -44,8 +40,7 @@ fn delete_on_leader_only() -> Fixture {
 
 fn delete_by_policy_of_leader(fixture: &mut Fixture, offset: i64) {
     fixture.set_cluster_default("log.cleanup.policy", "compact");
-    let request = alter_configs_request((TOPIC_RESOURCE, TOPIC), &[("cleanup.policy", None)]);
-    assert_eq!(fixture.send(1, &request).responses[0].error_code, 0);
+    fixture.alter_configs_through(0, (TOPIC_RESOURCE, TOPIC), &[("cleanup.policy", None)]);
     set_policy_of_leader(fixture, "delete");
     delete_records(fixture, offset);
 }
@@ -58,6 +53,15 @@ fn purge(fixture: &mut Fixture, offset: i64) {
 
 fn log_start(fixture: &Fixture, member: usize) -> Offset {
     fixture.broker(member).replica_views()[0].log_start
+}
+
+/// Removes [`FOLLOWER`] from the replicas, starts it if it is down, and returns whether it keeps
+/// its log.
+fn keeps_log_after_removal(fixture: &mut Fixture, replicas: &[i32]) -> bool {
+    fixture.reassign(TOPIC, replicas);
+    fixture.start_nodes();
+    fixture.run_for_secs(150);
+    (fixture.strays_report(FOLLOWER, TOPIC)).contains("its former log may")
 }
 
 #[test]
@@ -150,14 +154,28 @@ fn kept_records_are_set_aside_when_the_log_is_copied_again() {
     set_policy_of_leader(fixture, "compact");
     kill_and_settle(fixture, FOLLOWER);
     write_filler_records(fixture);
-    fixture.start_node(FOLLOWER);
-    let (disk, simulation) = (fixture.disk(FOLLOWER), &mut fixture.cluster.simulation);
-    assert!(simulation.run_until(TIMEOUT, |_| disk.exists(&incomplete_copy_marker())));
+    start_follower_until_it_copies(fixture);
     // The copy must not make room before it knows where the leader starts.
     fixture.disconnect(0, FOLLOWER);
     fixture.run_for_secs(2);
     fixture.heal();
     fixture.run_for_secs(30);
+    assert_eq!(log_start(fixture, FOLLOWER), Offset(10));
+    let report = fixture.strays_report(FOLLOWER, TOPIC);
+    assert!(report.contains("its former offsets 0 to"), "{report}");
+}
+
+#[test]
+fn kept_records_are_set_aside_when_compacted_records_are_truncated() {
+    let fixture = &mut delete_on_leader_only();
+    set_policy_of_leader(fixture, "compact");
+    fixture.alter_config((TOPIC_RESOURCE, TOPIC), "min.insync.replicas", "1");
+    kill_and_settle(fixture, 0);
+    write_filler_records(fixture);
+    fixture.stop_node(FOLLOWER);
+    start_and_settle(fixture, 0);
+    assert!(fixture.try_elect_uncleanly(0));
+    start_and_settle(fixture, FOLLOWER);
     assert_eq!(log_start(fixture, FOLLOWER), Offset(10));
     let report = fixture.strays_report(FOLLOWER, TOPIC);
     assert!(report.contains("its former offsets 0 to"), "{report}");
@@ -170,10 +188,7 @@ fn intact_leader_keeps_its_log_if_it_is_removed_in_favor_of_an_earlier_release()
     fixture.cluster.set_previous_release(0, true);
     restart_with(fixture, 0, "");
     assert_eq!(fixture.partition(TOPIC, 0).leader.0, 3);
-    fixture.reassign(TOPIC, &[1]);
-    fixture.run_for_secs(150);
-    let report = fixture.strays_report(FOLLOWER, TOPIC);
-    assert!(report.contains("its former log may"), "{report}");
+    assert!(keeps_log_after_removal(fixture, &[1]));
 }
 
 #[test]
@@ -182,10 +197,7 @@ fn removed_log_is_released_by_an_earlier_release_with_the_same_start() {
     fixture.cluster.set_previous_release(0, true);
     restart_with(fixture, 0, "");
     fixture.stop_node(FOLLOWER);
-    fixture.reassign(TOPIC, &[1]);
-    fixture.start_nodes();
-    fixture.run_for_secs(150);
-    assert!(!(fixture.strays_report(FOLLOWER, TOPIC)).contains("its former log may"));
+    assert!(!keeps_log_after_removal(fixture, &[1]));
 }
 
 #[test]
@@ -193,10 +205,7 @@ fn removed_log_that_has_missed_a_purge_is_released() {
     let fixture = &mut start_compacted(&[1, 2, 3]);
     fixture.stop_node(FOLLOWER);
     purge(fixture, 10);
-    fixture.reassign(TOPIC, &[1, 2]);
-    fixture.start_nodes();
-    fixture.run_for_secs(150);
-    assert!(!(fixture.strays_report(FOLLOWER, TOPIC)).contains("its former log may"));
+    assert!(!keeps_log_after_removal(fixture, &[1, 2]));
 }
 
 #[test]
@@ -231,10 +240,6 @@ fn earlier_start_outlasts_a_removal_under_an_earlier_release() {
         if is_down {
             fixture.stop_node(FOLLOWER);
         }
-        fixture.reassign(TOPIC, &[1]);
-        fixture.start_nodes();
-        fixture.run_for_secs(150);
-        let report = fixture.strays_report(FOLLOWER, TOPIC);
-        assert!(report.contains("its former log may"), "{is_down}: {report}");
+        assert!(keeps_log_after_removal(fixture, &[1]), "{is_down}");
     }
 }

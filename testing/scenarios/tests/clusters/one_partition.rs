@@ -99,6 +99,11 @@ pub(crate) fn start_follower_rebuild(fixture: &mut Fixture) {
     put(fixture, "first", Some("1"));
     write_filler_records(fixture);
     lose_first_segment(fixture, FOLLOWER);
+    start_follower_until_it_copies(fixture);
+}
+
+/// Starts [`FOLLOWER`], and returns as soon as it begins to copy its leader's log again.
+pub(crate) fn start_follower_until_it_copies(fixture: &mut Fixture) {
     fixture.start_node(FOLLOWER);
     let (disk, simulation) = (fixture.disk(FOLLOWER), &mut fixture.cluster.simulation);
     assert!(simulation.run_until(TIMEOUT, |_| disk.exists(&incomplete_copy_marker())));

@@ -1,8 +1,6 @@
 //! A broker that cannot reach the controller misses a change of a topic's settings.
 
-use scenarios::{
-    Fixture, Layout, TOPIC_RESOURCE, alter_configs_request, broker_id, produce_request,
-};
+use scenarios::{Fixture, Layout, TOPIC_RESOURCE, broker_id, produce_request};
 use types::Offset;
 
 use crate::one_partition::{TOPIC, partition_files, put, start_partition_in};
@@ -41,9 +39,8 @@ fn cut_off_leader_does_not_delete_by_outdated_settings() {
             let before = log_bytes(fixture);
             fixture.disconnect(0, 1);
             if is_raised {
-                let request =
-                    alter_configs_request((TOPIC_RESOURCE, TOPIC), &[(limit, Some("900000"))]);
-                assert_eq!(fixture.send_to(2, 1, &request).responses[0].error_code, 0);
+                let changes = [(limit, Some("900000"))];
+                fixture.alter_configs_through(2, (TOPIC_RESOURCE, TOPIC), &changes);
             }
             fixture.run_for_secs(60);
             fixture.heal();

@@ -3,7 +3,7 @@
 use metadata::{AGREED_RETENTION_KEY, RETENTION_PAUSED};
 use scenarios::{
     ACL_CLUSTER, BROKER_RESOURCE, DESCRIBE_CONFIGS, Fixture, Layout, TOPIC, TOPIC_RESOURCE,
-    allow_all_except, alter_configs_request, broker_id, describe_configs_request, member_index,
+    allow_all_except, broker_id, describe_configs_request, member_index,
 };
 
 use crate::compacted::AUTHORIZER;
@@ -12,6 +12,8 @@ use crate::ledger::{REPLICAS, Setup, recover, setups, start_ledger, stored, writ
 const FREQUENT_CLEANUP: &str = "log.initial.task.delay.ms=100\nlog.cleaner.backoff.ms=100\n\
     log.retention.check.interval.ms=1000\nlog.cleaner.min.cleanable.ratio=0\nlog.roll.ms=100\n\
     log.segment.delete.delay.ms=0\nauto.leader.rebalance.enable=false\n";
+/// Longer than a broker waits for the retention defaults of a minority.
+const GRACE_PERIOD_SECS: u64 = 16 * 60;
 const COMPACT: &str = "log.cleanup.policy=compact\n";
 /// Compaction would remove the first record with the key 1.
 const RECORDS: [u8; 4] = [0, 1, 1, 2];
@@ -161,21 +163,52 @@ fn wrong_file_deletes_no_records_while_no_other_broker_responds() {
     fixture.stop_node(2);
     fixture.stop_node(3);
     restart_with(fixture, 1, "log.retention.ms=1");
+    fixture.run_for_secs(GRACE_PERIOD_SECS);
     assert_eq!(stored(fixture, 1), RECORDS);
     assert_eq!(replaced_values(fixture, 1), RETENTION_PAUSED);
+    fixture.start_nodes();
+    fixture.run_for_secs(20);
+    assert_eq!(stored(fixture, 1), RECORDS);
+    assert_eq!(replaced_values(fixture, 1), "log.retention.ms=604800000");
+}
+
+/// Restarts members 1 and 2 with a lower limit, while only member 3 has the original one.
+fn start_wrong_majority() -> Fixture {
+    let mut fixture = start_before_upgrade();
+    fixture.stop_node(2);
+    fixture.stop_node(3);
+    restart_with(&mut fixture, 1, "log.retention.ms=1");
+    // The grace period must not begin before most brokers have responded.
+    fixture.run_for_secs(GRACE_PERIOD_SECS);
+    fixture.cluster.configure(2, "log.retention.ms=1");
     fixture.start_node(2);
+    fixture.run_for_secs(60);
+    fixture
+}
+
+#[test]
+fn wrong_majority_deletes_no_records_before_the_last_broker_starts() {
+    let fixture = &mut start_wrong_majority();
+    fixture.start_node(3);
     fixture.run_for_secs(20);
     assert_eq!(stored(fixture, 1), RECORDS);
     assert_eq!(replaced_values(fixture, 1), "log.retention.ms=604800000");
 }
 
 #[test]
+fn former_broker_pauses_retention_only_for_the_grace_period() {
+    let fixture = &mut start_wrong_majority();
+    assert_eq!(replaced_values(fixture, 1), RETENTION_PAUSED);
+    fixture.run_for_secs(GRACE_PERIOD_SECS);
+    assert!(stored(fixture, 1).is_empty());
+}
+
+#[test]
 fn wrong_value_is_not_recorded_while_a_broker_has_not_reported() {
-    let fixture = &mut start_before_upgrade();
-    fixture.stop_node(3);
-    restart_with(fixture, 1, "log.retention.ms=1");
+    let fixture = &mut start_wrong_majority();
     fixture.cluster.set_previous_release(0, false);
     restart_with(fixture, 0, "");
+    assert_eq!(fixture.image().agreed_retention(), "");
     assert_eq!(stored(fixture, 1), RECORDS);
 }
 
@@ -212,8 +245,7 @@ fn restart_alone(fixture: &mut Fixture, properties: &str, changes: &[(&str, Opti
     fixture.stop_node(2);
     fixture.stop_node(3);
     restart_with(fixture, 1, properties);
-    let request = alter_configs_request((TOPIC_RESOURCE, TOPIC), changes);
-    assert_eq!(fixture.send_to(1, 1, &request).responses[0].error_code, 0);
+    fixture.alter_configs_through(1, (TOPIC_RESOURCE, TOPIC), changes);
     fixture.run_for_secs(20);
 }
 
@@ -248,11 +280,7 @@ fn follower_with_a_replaced_policy_keeps_its_records() {
     // Like Kafka, a leader with a policy of its own reports no purge.
     let id = leader.to_string();
     let policy = [("log.cleanup.policy", Some("delete"))];
-    let request = alter_configs_request((BROKER_RESOURCE, &id), &policy);
-    assert_eq!(
-        fixture.send_to(member_index(leader), 1, &request).responses[0].error_code,
-        0
-    );
+    fixture.alter_configs_through(member_index(leader), (BROKER_RESOURCE, &id), &policy);
     fixture.alter_config((TOPIC_RESOURCE, TOPIC), "retention.ms", "1");
     fixture.run_for_secs(20);
     assert!(stored(fixture, member_index(leader)).is_empty());
@@ -264,8 +292,7 @@ fn former_dynamic_default_of_other_brokers_is_not_taken_for_their_files() {
     let fixture = &mut start_before_upgrade();
     fixture.set_cluster_default("log.retention.ms", "900000");
     restart_with(fixture, 1, "log.retention.ms=1");
-    let deletion = alter_configs_request((BROKER_RESOURCE, ""), &[("log.retention.ms", None)]);
-    assert_eq!(fixture.send(1, &deletion).responses[0].error_code, 0);
+    fixture.alter_configs_through(1, (BROKER_RESOURCE, ""), &[("log.retention.ms", None)]);
     fixture.run_for_secs(1);
     assert_eq!(replaced_values(fixture, 1), "log.retention.ms=604800000");
 }

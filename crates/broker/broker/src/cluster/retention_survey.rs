@@ -1,8 +1,9 @@
 //! Asks the other brokers for their retention defaults while the metadata has no agreed ones.
 //!
 //! Kafka and earlier releases neither report nor record these defaults, but they respond to
-//! DescribeConfigs. A wrong file is most likely in such a cluster, when a broker first runs this
-//! release. Until most files are known, this broker deletes nothing because of its own.
+//! DescribeConfigs. A wrong default is most likely in such a cluster, when a broker first runs this
+//! release. This broker therefore applies its own defaults only after all registered brokers have
+//! responded, or after most have and a grace period has passed.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -22,7 +23,7 @@ use replicas::runtime::deadlines::{Task, TimerEvent};
 use replicas::runtime::shared::Shared;
 use replicas::runtime::sync::Mutex;
 use settings::{RETENTION_DEFAULT_KEYS, RetentionDefaults, Source};
-use types::{BrokerEpoch, BrokerId};
+use types::{BrokerEpoch, BrokerId, Instant};
 
 use crate::admin::describe_configs::source_code;
 use crate::broker::Broker;
@@ -31,6 +32,9 @@ use crate::broker::Broker;
 const DELAY: Duration = Duration::from_secs(2);
 const RETRY_DELAY: Duration = Duration::from_secs(10);
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
+/// How long to wait for the remaining brokers once most have responded. They may be about to start,
+/// but may also be former brokers that were never unregistered.
+const GRACE_PERIOD: Duration = Duration::from_mins(15);
 
 /// All methods are background work.
 pub(crate) struct RetentionSurvey {
@@ -42,8 +46,10 @@ pub(crate) struct RetentionSurvey {
 
 #[derive(Default)]
 struct State {
-    /// The defaults in each broker's file. They can change only with its epoch.
-    files: BTreeMap<BrokerId, (BrokerEpoch, String)>,
+    /// The defaults in each broker's configuration file. They can change only with its epoch.
+    defaults: BTreeMap<BrokerId, (BrokerEpoch, String)>,
+    /// Since when the defaults of more than half of the registered brokers are known.
+    majority_since: Option<Instant>,
     /// Whether a round is scheduled or in progress.
     is_active: bool,
     requests_in_flight: usize,
@@ -92,9 +98,9 @@ impl RetentionSurvey {
             self.calls
                 .send(cx, to, request(id), move |broker, cx, response| {
                     let result = response.ok().and_then(|mut it| it.results.pop());
-                    let file = result.filter(|it| it.error_code == ErrorCode::None.code());
-                    let file = file.map(|it| (epoch, defaults_in_file(&it)));
-                    broker.retention_survey.on_response(broker, cx, id, file);
+                    let result = result.filter(|it| it.error_code == ErrorCode::None.code());
+                    let defaults = result.map(|it| (epoch, static_defaults(&it)));
+                    (broker.retention_survey).on_response(broker, cx, id, defaults);
                 });
         }
     }
@@ -103,7 +109,8 @@ impl RetentionSurvey {
     fn unknown_brokers(&self, image: &Image) -> Vec<(BrokerId, BrokerEpoch)> {
         let state = locked(&self.state);
         let others = (image.brokers().values()).filter(|it| it.id != self.shared.id && !it.fenced);
-        let unknown = others.filter(|it| state.files.get(&it.id).map(|it| it.0) != Some(it.epoch));
+        let unknown =
+            others.filter(|it| state.defaults.get(&it.id).map(|it| it.0) != Some(it.epoch));
         unknown.map(|it| (it.id, it.epoch)).collect()
     }
 
@@ -112,10 +119,10 @@ impl RetentionSurvey {
         broker: &Broker,
         cx: &mut Context<'_>,
         from: BrokerId,
-        file: Option<(BrokerEpoch, String)>,
+        defaults: Option<(BrokerEpoch, String)>,
     ) {
         let mut state = locked(&self.state);
-        state.files.extend(file.map(|it| (from, it)));
+        state.defaults.extend(defaults.map(|it| (from, it)));
         state.requests_in_flight -= 1;
         if state.requests_in_flight == 0 {
             drop(state);
@@ -126,31 +133,36 @@ impl RetentionSurvey {
     /// Applies the result of a round, and schedules another one if a response is missing.
     fn finish(&self, broker: &Broker, cx: &mut Context<'_>) {
         let image = self.shared.image.load();
-        let agreed = Arc::new(self.result(&image));
+        let agreed = Arc::new(self.result(&image, cx.now.instant));
+        let is_paused = *agreed == SurveyedRetention::TooFewResponses;
         if self.shared.surveyed_retention.load_full() != agreed {
             self.shared.surveyed_retention.store(agreed);
             self.shared.agreed_retention(&image).warn();
             broker.apply_surveyed_retention(cx);
         }
         locked(&self.state).is_active = false;
-        if !self.unknown_brokers(&image).is_empty() {
+        if is_paused || !self.unknown_brokers(&image).is_empty() {
             self.schedule_after(cx, RETRY_DELAY);
         }
     }
 
-    fn result(&self, image: &Image) -> SurveyedRetention {
-        let state = locked(&self.state);
+    fn result(&self, image: &Image, now: Instant) -> SurveyedRetention {
+        let state = &mut *locked(&self.state);
         let others = || image.brokers().keys().filter(|id| **id != self.shared.id);
-        let known = others().filter_map(|id| state.files.get(id));
-        let mut files = Vec::from_iter(known.map(|it| RetentionDefaults(&it.1)));
-        files.push(RetentionDefaults(self.shared.retention_defaults.as_str()));
-        if 2 * files.len() <= others().count() + 1 {
+        let responses = others().filter_map(|id| state.defaults.get(id));
+        let mut known = Vec::from_iter(responses.map(|it| RetentionDefaults(&it.1)));
+        known.push(RetentionDefaults(self.shared.retention_defaults.as_str()));
+        let registered = others().count() + 1;
+        state.majority_since =
+            (2 * known.len() > registered).then(|| state.majority_since.unwrap_or(now));
+        let has_waited = (state.majority_since).is_some_and(|it| now.since(it) >= GRACE_PERIOD);
+        if known.len() < registered && !has_waited {
             return SurveyedRetention::TooFewResponses;
         }
         let safest = |key| {
             Some((
                 key,
-                RetentionDefaults::safest_value(key, files.iter().copied())?,
+                RetentionDefaults::safest_value(key, known.iter().copied())?,
             ))
         };
         let values = RETENTION_DEFAULT_KEYS.into_iter().filter_map(safest);
@@ -171,7 +183,7 @@ fn request(broker: BrokerId) -> DescribeConfigsRequest {
 }
 
 /// Returns the text of the retention defaults that a broker would have without dynamic settings.
-fn defaults_in_file(result: &DescribeConfigsResult) -> String {
+fn static_defaults(result: &DescribeConfigsResult) -> String {
     let sources = [Source::Static, Source::Default].map(source_code);
     let setting = |key: &str| {
         let entry = result.configs.iter().find(|it| it.name.as_str() == key)?;

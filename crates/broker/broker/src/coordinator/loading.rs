@@ -82,7 +82,7 @@ impl<S: StoredShard> ShardLoader<S> {
         let view = ImageView(&image);
         let read = match partition.read(cx.now, &request, None, None, &view, &mut cx.effects) {
             Ok(read) => read,
-            Err(ReadFailure::OutOfRange { log_start }) if offset < log_start => {
+            Err(ReadFailure::OutOfRange { log_start, .. }) if offset < log_start => {
                 self.next_offset = Some(log_start);
                 return Ok(self.progress());
             }

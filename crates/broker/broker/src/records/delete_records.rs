@@ -232,8 +232,7 @@ pub(crate) fn delete_below(
         Offset(offset)
     };
     if below < Offset::ZERO || below > offsets.high_watermark {
-        let log_start = offsets.log_start;
-        return Err(ReadFailure::OutOfRange { log_start });
+        return Err(hosted.out_of_range());
     }
     if below > offsets.log_start {
         hosted

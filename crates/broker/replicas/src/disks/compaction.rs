@@ -146,7 +146,7 @@ impl Replicas {
     /// ISR members have these records, which were committed at least `delete.retention.ms` ago. The
     /// ISR in the metadata proves this only if the metadata is newer than the records.
     fn is_fully_replicated(&self, now: Now, hosted: &HostedPartition) -> bool {
-        let age = now.instant.since(self.shared.metadata_current_at());
+        let age = now.instant.since(self.shared.metadata_age.confirmed_at());
         let is_current = |state: &PartitionState| {
             age <= state.log.config().delete_retention_ms.max(METADATA_AGE_MIN)
         };
@@ -230,7 +230,6 @@ impl Replicas {
     fn find_dirtiest_log(&self, cx: &mut Context<'_>) -> Option<Arc<HostedPartition>> {
         let mut dirtiest: Option<(Arc<HostedPartition>, CleanableRange)> = None;
         let mut dirty_ratio_max = 0.0_f64;
-        let is_current = self.shared.has_current_settings(cx.now.instant);
         for hosted in self.partitions.all() {
             let may_clean = locked(&self.log_cleaner.state).may_clean(cx.now.instant, &hosted);
             if !may_clean {
@@ -245,7 +244,7 @@ impl Replicas {
             let stable_end = state.last_stable_offset();
             let cleanable = state.log.cleanable(stable_end, cx.now);
             let ratio_min = state.settings.topic.min_cleanable_dirty_ratio;
-            let may_delete = state.may_delete(is_current);
+            let may_delete = state.may_delete(cx.now.instant);
             drop(state);
             if let Ok(Some(cleanable)) = &cleanable {
                 dirty_ratio_max = dirty_ratio_max.max(cleanable.dirty_ratio());
@@ -302,9 +301,8 @@ impl Replicas {
     pub(crate) fn on_cleaning_step_done(&self, cx: &mut Context<'_>, run: CleaningRun) {
         let settings = self.shared.live_config(&self.shared.image.load()).cleaner;
         let (hosted, cleaning) = run;
-        let is_current = self.shared.has_current_settings(cx.now.instant);
         let progress = hosted.change_unless_stalled(cx.now, &mut cx.effects, |state| {
-            let progress = state.continue_cleaning(&cleaning, is_current, cx.now);
+            let progress = state.continue_cleaning(&cleaning, cx.now);
             (progress, ReplicaEffects::default())
         });
         let Some(progress) = progress else {
@@ -426,12 +424,11 @@ impl PartitionState {
     fn continue_cleaning(
         &mut self,
         cleaning: &Cleaning,
-        has_current_settings: bool,
         now: Now,
     ) -> Result<CleaningProgress, LogError> {
         let progress = self.log.continue_cleaning(cleaning, now)?;
         if matches!(progress, CleaningProgress::Done(_)) {
-            self.enforce_retention(now, has_current_settings)?;
+            self.enforce_retention(now)?;
         }
         Ok(progress)
     }

@@ -17,7 +17,7 @@ use crate::Replicas;
 use crate::partitions::RejectedFetch;
 use crate::runtime::calls::{LANE_CONTROL, Target};
 use crate::runtime::context::Context;
-use crate::runtime::offsets_request::{offsets_by_key, offsets_request};
+use crate::runtime::offset_requests::{offsets_by_key, offsets_request};
 
 /// A partition whose fetch offset was out of range.
 #[derive(Debug)]
@@ -96,7 +96,7 @@ impl Replicas {
     ) {
         // On failure, the fetch is retried after its backoff and triggers a new query.
         let Ok(response) = result else { return };
-        let offsets = offsets_by_key(&self.shared.image.load(), &response);
+        let offsets = offsets_by_key(&self.shared.image.load(), response);
         let LogRangeQuery {
             id,
             partitions,

@@ -125,7 +125,7 @@ impl Replicas {
             .successors(&self.shared.image.load(), registration)
             .count();
         let mut state = hosted.lock();
-        state.set_interrupted_copy_aside(now)?;
+        state.set_old_segments_aside(now)?;
         let elections = self
             .losses
             .elections(hosted.topic_id, hosted.name.partition);

@@ -56,7 +56,7 @@ impl PartitionState {
     /// Returns whether the log is being copied again, or needs to be.
     pub(crate) fn needs_copy(&self) -> bool {
         self.is_incomplete()
-            || self.copy.is_interrupted
+            || self.copy.must_set_old_segments_aside
             || matches!(self.completeness, Completeness::Differs(_))
     }
 
@@ -112,8 +112,8 @@ impl PartitionState {
     }
 
     /// Compares the log with the leader's after an append, and returns the log start offset that
-    /// this replica adopts. A log that `was_empty` had no records of its own to keep, although its
-    /// first batch may start before the leader's log.
+    /// this replica adopts. If the log was empty before the append, it always adopts the leader's:
+    /// any earlier records are only the beginning of a batch that the leader has partly deleted.
     pub(super) fn compare_with_leader(
         &mut self,
         fetched: &FetchedData,

@@ -85,40 +85,24 @@ impl PartitionState {
         };
         let cause = self.classify_tail(offset, elections)?;
         let start = self.log.local_start_offset();
-        let is_restart = matches!(action, FollowerAction::Restart(_));
-        // The log is about to be emptied, and the leader lacks its oldest records.
-        if (is_restart || offset < self.log.cleaned_end())
-            && start < self.log.log_end_offset()
-            && self.ignored_log_start().is_some()
-            && !self.is_incomplete()
-        {
-            return Ok(Some((start, TailCause::LostElection)));
-        }
-        // The leader may have deleted other records with these offsets.
-        if is_restart
-            && start < self.log.log_end_offset()
-            && self.predates_unclean_election(elections)?
-        {
-            return Ok(Some((
-                offset.min(self.log.local_start_offset()),
-                cause.unwrap_or(TailCause::Precaution),
-            )));
+        if matches!(action, FollowerAction::Restart(_)) && start < self.log.log_end_offset() {
+            // The log is about to be emptied, and the leader lacks its oldest records.
+            if self.ignored_log_start().is_some() && !self.is_incomplete() {
+                return Ok(Some((start, TailCause::LostElection)));
+            }
+            // The leader may have deleted other records with these offsets.
+            if self.predates_unclean_election(elections)? {
+                let cause = cause.unwrap_or(TailCause::Precaution);
+                return Ok(Some((offset.min(start), cause)));
+            }
         }
         Ok(cause.map(|cause| (offset, cause)))
     }
 
     /// Removes the records from `offset` on, once they are set aside.
-    pub(super) fn truncate_for_leader(
-        &mut self,
-        now: Now,
-        offset: Offset,
-        elections: Elections,
-    ) -> Result<(), LogError> {
-        if offset < self.log.cleaned_end()
-            && !self.log.has_previous_records()
-            && self.predates_unclean_election(elections)?
-        {
-            // The whole log must be replaced, but the leader's may be corrupt.
+    pub(super) fn truncate_for_leader(&mut self, now: Now, offset: Offset) -> Result<(), LogError> {
+        if offset < self.log.cleaned_end() && !self.log.has_previous_records() {
+            // The whole log must be replaced, but the leader's may be corrupt or start later.
             return self.begin_copy(now, offset);
         }
         self.log.truncate_to(offset, now)

@@ -447,7 +447,7 @@ impl PartitionState {
                     name: "a follower is truncated", partition = %self.log.partition(), %offset,
                     "truncating a replica to match its leader"
                 );
-                self.truncate_for_leader(now, offset, elections)
+                self.truncate_for_leader(now, offset)
             }
             FollowerAction::Restart(offset) => {
                 tracing::info!(

@@ -26,6 +26,7 @@ use crate::monitoring::counters::TopicCounters;
 use crate::monitoring::problems::ReplicaProblem;
 use crate::reports::withdrawals::DiskFlags;
 use crate::runtime::context::Effects;
+use crate::runtime::metadata_age::MetadataAge;
 use crate::runtime::sync::MutexGuard;
 use crate::runtime::watched_lock::WatchedLock;
 use crate::waiting::{AckWait, FetchSession, SessionKey, Waiter};
@@ -105,13 +106,13 @@ pub struct PartitionState {
 
 impl HostedPartition {
     pub(crate) fn new(
-        topic_id: TopicId,
-        name: TopicPartition,
+        (topic_id, name): (TopicId, TopicPartition),
         directory: usize,
         serial: u64,
         replica: Replica,
         log: PartitionLog,
         settings: PartitionSettings,
+        metadata_age: Arc<MetadataAge>,
     ) -> Arc<Self> {
         let last_known_bytes = AtomicU64::new(log.size_bytes());
         let was_tiered = AtomicBool::new(log.is_tiered() || settings.log.discards_remote);
@@ -131,7 +132,7 @@ impl HostedPartition {
             is_last_resort_leader: false,
             epoch_ahead: None,
             unissued_epoch: None,
-            commit_probe: CommitProbe::default(),
+            commit_probe: CommitProbe::new(metadata_age),
             differing_log_start: None,
             restored_epoch: LeaderEpoch::NONE,
             completeness: Completeness::Unchecked,

@@ -9,6 +9,7 @@ use replica_core::Role;
 use types::{Now, PartitionIndex, TopicId};
 
 use super::due_checks::Check;
+use super::outdated_settings::may_be_outdated;
 use super::{HostedPartition, PartitionState};
 use crate::Replicas;
 use crate::fetcher::move_throttle::is_isr_lagging;
@@ -126,10 +127,10 @@ impl Replicas {
             .live_config(&self.shared.image.load())
             .log
             .producer_id_expiration_ms;
-        let is_current = self.shared.has_current_settings(cx.now.instant);
-        let mut next_removal = (!is_current).then(|| cx.now.instant + RETENTION_RETRY_DELAY);
+        let is_suspended = may_be_outdated(&self.shared.metadata_age, cx.now.instant);
+        let mut next_removal = is_suspended.then(|| cx.now.instant + RETENTION_RETRY_DELAY);
         for hosted in self.partitions.all() {
-            let result = hosted.run_maintenance(cx.now, is_current, expiration_ms, &mut cx.effects);
+            let result = hosted.run_maintenance(cx.now, expiration_ms, &mut cx.effects);
             match result {
                 Ok(next) => next_removal = [next_removal, next].into_iter().flatten().min(),
                 Err(error) => {
@@ -246,14 +247,8 @@ impl Replicas {
 impl PartitionState {
     /// Applies retention on a leader. Followers adopt its log start offset with their next fetch,
     /// which leaves them only the active segment to delete.
-    pub(crate) fn enforce_retention(
-        &mut self,
-        now: Now,
-        has_current_settings: bool,
-    ) -> Result<(), LogError> {
-        // A compacted log suggests that the file lacks the cluster's `compact` policy.
-        let is_policy_doubtful = !self.settings.is_policy_confirmed && self.log.may_have_gaps();
-        if is_policy_doubtful || !self.may_delete(has_current_settings) {
+    pub(crate) fn enforce_retention(&mut self, now: Now) -> Result<(), LogError> {
+        if !self.may_delete(now.instant) {
             return Ok(());
         }
         if matches!(self.replica.role(), Role::Leader(_)) || self.has_deleted_all_records() {
@@ -272,14 +267,13 @@ impl HostedPartition {
     fn run_maintenance(
         self: &Arc<Self>,
         now: Now,
-        has_current_settings: bool,
         producer_expiration_ms: i64,
         effects: &mut Effects,
     ) -> Result<Option<types::Instant>, LogError> {
         let maintained = self.change_unless_stalled(now, effects, |hosted| {
             let mut work = || -> Result<_, LogError> {
-                hosted.probe_commits(has_current_settings);
-                hosted.enforce_retention(now, has_current_settings)?;
+                hosted.probe_commits(now.instant);
+                hosted.enforce_retention(now)?;
                 hosted.log.delete_segments_below_start(now)?;
                 hosted
                     .log

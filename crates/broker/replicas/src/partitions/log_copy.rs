@@ -18,7 +18,7 @@ pub(crate) struct LogCopy {
     has_seen_leader_start: bool,
     /// Whether the old segments must be set aside: there was an unclean election during the copy,
     /// or the leader lacks their oldest records.
-    pub(super) is_interrupted: bool,
+    pub(super) must_set_old_segments_aside: bool,
     /// Whether the replica is leaving the ISR for a copy, on the assumption that enough others
     /// stay.
     pub(crate) is_leaving_isr: bool,
@@ -36,7 +36,7 @@ impl LogCopy {
             set_aside_from: Offset::MAX,
             old_start: Offset::ZERO,
             has_seen_leader_start: false,
-            is_interrupted: false,
+            must_set_old_segments_aside: false,
             is_leaving_isr: false,
             has_successor: false,
             not_before: Instant(0),
@@ -72,17 +72,15 @@ impl PartitionState {
         fetched: &FetchedData,
         last_unclean: LeaderEpoch,
     ) -> Result<(), LogError> {
-        let old_start = self
-            .log
-            .previous_start()
-            .unwrap_or_default()
-            .max(self.copy.old_start);
-        let lacks_oldest_records =
-            old_start < fetched.log_start && !self.adopts_log_start(fetched.leader_start());
+        let lacks_oldest_records = |first: Offset| {
+            first.max(self.copy.old_start) < fetched.log_start
+                && !self.adopts_log_start(fetched.leader_start())
+        };
+        self.copy.must_set_old_segments_aside = self.log.has_previous_records()
+            && (last_unclean > self.copy.epoch
+                || self.log.previous_start().is_some_and(lacks_oldest_records));
         self.copy.has_seen_leader_start = true;
-        self.copy.is_interrupted = self.log.has_previous_records()
-            && (last_unclean > self.copy.epoch || lacks_oldest_records);
-        if self.copy.is_interrupted {
+        if self.copy.must_set_old_segments_aside {
             return Ok(());
         }
         // The leader validates the last batch's epoch only in its next response. An idle partition
@@ -101,8 +99,8 @@ impl PartitionState {
     }
 
     /// Sets the old segments aside if the leader may lack their records (blocking).
-    pub(crate) fn set_interrupted_copy_aside(&mut self, now: Now) -> Result<(), LogError> {
-        if self.copy.is_interrupted
+    pub(crate) fn set_old_segments_aside(&mut self, now: Now) -> Result<(), LogError> {
+        if self.copy.must_set_old_segments_aside
             && let Some(path) = self.log.set_aside_previous_segments(now)?
         {
             tracing::error!(
@@ -111,7 +109,7 @@ impl PartitionState {
                  read them with `highwater storage strays read {}`", path.display()
             );
         }
-        self.copy.is_interrupted = false;
+        self.copy.must_set_old_segments_aside = false;
         Ok(())
     }
 }

@@ -222,13 +222,13 @@ impl Replicas {
         let replica = Replica::new(self.shared.id, offsets, new.settings.replica);
         log.record_high_watermark(replica.offsets().high_watermark);
         let hosted = HostedPartition::new(
-            new.topic_id,
-            new.name.clone(),
+            (new.topic_id, new.name.clone()),
             location.directory,
             self.partitions.next_serial(),
             replica,
             *log,
             new.settings.clone(),
+            Arc::clone(&self.shared.metadata_age),
         );
         hosted.lock().lacks_directory = cause == Some(Cause::MissingDirectory);
         self.unblock_leadership(&hosted, LeadershipBlock::NotOpen);

@@ -5,58 +5,57 @@
 //! exempt: its leader has not been replaced, and its writes must outlast an outage of the
 //! controllers.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use types::{Instant, Offset};
 
 use super::PartitionState;
-use crate::locked;
-use crate::runtime::shared::Shared;
+use crate::runtime::agreed_retention::PolicyStatus;
+use crate::runtime::metadata_age::MetadataAge;
 
 /// An idle broker confirms its metadata twice a second.
 const METADATA_AGE_MAX: Duration = Duration::from_secs(5);
 
-impl Shared {
-    /// Records that the image has all changes that were committed before `at`.
-    pub fn note_metadata_current(&self, at: Instant) {
-        *locked(&self.metadata_current_at) = at;
-    }
-
-    /// Returns the time last passed to [`Self::note_metadata_current`].
-    pub fn metadata_current_at(&self) -> Instant {
-        *locked(&self.metadata_current_at)
-    }
-
-    /// Returns whether the controller has confirmed the settings recently.
-    pub(crate) fn has_current_settings(&self, now: Instant) -> bool {
-        now.since(self.metadata_current_at()) <= METADATA_AGE_MAX
-    }
-}
-
 /// Whether a partition commits writes while its settings may be outdated.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(crate) struct CommitProbe {
+    metadata_age: Arc<MetadataAge>,
     /// The log end offset at the previous check. A fetch from before a pause cannot commit more.
     end: Option<Offset>,
     has_committed: bool,
 }
 
+impl CommitProbe {
+    pub(super) fn new(metadata_age: Arc<MetadataAge>) -> Self {
+        Self {
+            metadata_age,
+            end: None,
+            has_committed: false,
+        }
+    }
+}
+
+/// Returns whether the controller has not confirmed the settings recently.
+pub(super) fn may_be_outdated(metadata_age: &MetadataAge, now: Instant) -> bool {
+    now.since(metadata_age.confirmed_at()) > METADATA_AGE_MAX
+}
+
 impl PartitionState {
     /// Checks whether a record was appended and committed since the previous call.
-    pub(super) fn probe_commits(&mut self, has_current_settings: bool) {
-        let offsets = self.replica.offsets();
-        self.commit_probe = match has_current_settings {
-            true => CommitProbe::default(),
-            false => CommitProbe {
-                has_committed: (self.commit_probe.end)
-                    .is_some_and(|it| it < offsets.high_watermark),
-                end: Some(offsets.log_end),
-            },
-        };
+    pub(super) fn probe_commits(&mut self, now: Instant) {
+        let (offsets, probe) = (self.replica.offsets(), &mut self.commit_probe);
+        let is_needed = may_be_outdated(&probe.metadata_age, now);
+        probe.has_committed = is_needed && probe.end.is_some_and(|it| it < offsets.high_watermark);
+        probe.end = is_needed.then_some(offsets.log_end);
     }
 
-    /// Returns whether retention and compaction may run.
-    pub(crate) fn may_delete(&self, has_current_settings: bool) -> bool {
-        has_current_settings || self.commit_probe.has_committed
+    /// Returns whether compaction and the retention of local and remote segments may run.
+    pub(crate) fn may_delete(&self, now: Instant) -> bool {
+        // If the log was compacted, the other brokers probably have the `compact` policy.
+        let is_policy_doubtful =
+            self.settings.policy_status == PolicyStatus::Unconfirmed && self.log.may_have_gaps();
+        let probe = &self.commit_probe;
+        !is_policy_doubtful && (probe.has_committed || !may_be_outdated(&probe.metadata_age, now))
     }
 }

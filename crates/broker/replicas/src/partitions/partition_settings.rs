@@ -6,6 +6,8 @@ use partition_log::LogConfig;
 use replica_core::ReplicaSettings;
 use types::LeaderEpoch;
 
+use crate::runtime::agreed_retention::PolicyStatus;
+
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct PartitionSettings {
     pub topic: Arc<settings::TopicConfig>,
@@ -18,6 +20,5 @@ pub struct PartitionSettings {
     pub(crate) has_unaccepted_rollback: bool,
     /// Whether the log cleaner may compact the log.
     pub(crate) is_cleanable: bool,
-    /// False if `cleanup.policy` is from this broker's file, and too few other files are known.
-    pub(crate) is_policy_confirmed: bool,
+    pub(crate) policy_status: PolicyStatus,
 }

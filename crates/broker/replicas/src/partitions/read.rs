@@ -101,6 +101,8 @@ pub enum ReadFailure {
     /// The offset is outside the log.
     OutOfRange {
         log_start: Offset,
+        /// See [`partition_log::PartitionLog::starts_after_purge`].
+        starts_after_purge: bool,
     },
     /// A follower asked for records that are only in remote storage.
     MovedToRemote,
@@ -199,7 +201,7 @@ impl PartitionState {
         // high watermark and the log end offset therefore waits instead of failing.
         let log_end = offsets.log_end;
         if request.offset < log_start || request.offset > log_end {
-            return Err(ReadFailure::OutOfRange { log_start });
+            return Err(self.out_of_range());
         }
         if is_follower && request.offset < self.log.local_start_offset() {
             return Err(ReadFailure::MovedToRemote);
@@ -378,21 +380,27 @@ impl PartitionState {
                 .map_err(ReadFailure::Log)?;
         }
         let offsets = self.replica.offsets();
-        let out_of_range = || ReadFailure::OutOfRange {
-            log_start: offsets.log_start,
-        };
         let EpochEnd { epoch, end_offset } = self
             .log
             .end_of_epoch(request.last_fetched_epoch)
             .map_err(ReadFailure::Log)?
-            .ok_or_else(out_of_range)?;
+            .ok_or_else(|| self.out_of_range())?;
         if request.offset < offsets.log_start {
-            return Err(out_of_range());
+            return Err(self.out_of_range());
         }
         let diverges = epoch < request.last_fetched_epoch || end_offset < request.offset;
         match diverges {
             true => Ok(Some(DivergingEpoch { epoch, end_offset })),
             false => self.find_reused_epoch(request).map_err(ReadFailure::Log),
+        }
+    }
+
+    /// Returns the failure for an offset outside the log.
+    #[must_use]
+    pub fn out_of_range(&self) -> ReadFailure {
+        ReadFailure::OutOfRange {
+            log_start: self.replica.offsets().log_start,
+            starts_after_purge: self.log.starts_after_purge(),
         }
     }
 

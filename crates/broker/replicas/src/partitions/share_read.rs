@@ -95,9 +95,8 @@ impl PartitionState {
         {
             return Err(ReadFailure::NotLeader);
         }
-        let log_start = replica.offsets().log_start;
-        if request.offsets.start < log_start {
-            return Err(ReadFailure::OutOfRange { log_start });
+        if request.offsets.start < replica.offsets().log_start {
+            return Err(self.out_of_range());
         }
         let (read, remote) = self.read_offsets(request).map_err(ReadFailure::Log)?;
         if let Some(group) = request.watcher

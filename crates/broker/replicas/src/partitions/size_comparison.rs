@@ -15,7 +15,7 @@ use types::{BrokerId, LeaderEpoch, Offset};
 use super::HostedPartition;
 use crate::runtime::calls::LANE_REPAIR;
 use crate::runtime::context::Context;
-use crate::runtime::epoch_request::epoch_request;
+use crate::runtime::offset_requests::epoch_request;
 use crate::{PartitionKey, Replicas};
 
 /// Gives the other replicas time to fill their skipped gaps from this one.

@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use metadata::{Delta, Image, RETENTION_PAUSED};
+use metadata::{ConfigResource, Delta, Image, RETENTION_PAUSED};
 use settings::{DEFAULT_POLICY_KEY, RETENTION_DEFAULT_KEYS, RetentionDefaults};
 
 use crate::runtime::shared::Shared;
@@ -12,20 +12,22 @@ use crate::runtime::shared::Shared;
 #[derive(PartialEq, Eq, Debug)]
 pub enum SurveyedRetention {
     NotAsked,
-    /// No more than half of the registered brokers' files are known.
+    /// Brokers that have not responded may keep more.
     TooFewResponses,
-    /// The text of the defaults that keep what any known file would keep.
+    /// The text of the defaults that keep what any responding broker would keep.
     Found(String),
 }
 
-/// Whether the cluster agrees with the cleanup policy that this broker applies by default.
+/// Whether the other brokers apply the same `cleanup.policy` to a topic.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum DefaultPolicy {
-    /// It is a dynamic setting, or the agreed policy allows as much.
+pub(crate) enum PolicyStatus {
+    /// It is set on the topic.
+    OfTopic,
+    /// It is a dynamic broker setting, or the agreed policy allows as much.
     Confirmed,
     /// It is limited to what the agreed policy allows too.
     Replaced,
-    /// It is from this broker's file, and no policy is agreed yet.
+    /// It is from this broker's configuration file, and no policy is agreed yet.
     Unconfirmed,
 }
 
@@ -36,6 +38,8 @@ pub struct AgreedRetention<'a> {
     image: &'a Image,
     /// Loaded only if the image has no agreed defaults.
     surveyed: Option<Arc<SurveyedRetention>>,
+    /// Whether they equal this broker's own defaults, as they usually do.
+    replaces_nothing: bool,
 }
 
 impl Shared {
@@ -45,6 +49,7 @@ impl Shared {
             shared: self,
             image,
             surveyed: (!is_recorded).then(|| self.surveyed_retention.load_full()),
+            replaces_nothing: image.agreed_retention() == self.retention_defaults.as_str(),
         }
     }
 }
@@ -56,14 +61,25 @@ impl AgreedRetention<'_> {
         self.shared.dynamic_settings(self.image)(key).or_else(|| self.replacement(key))
     }
 
-    pub(super) fn default_policy(&self) -> DefaultPolicy {
+    pub(super) fn policy_status(&self, topic: &str) -> PolicyStatus {
         let is_dynamic = self.shared.dynamic_settings(self.image)(DEFAULT_POLICY_KEY).is_some();
-        if self.replacement(DEFAULT_POLICY_KEY).is_some() {
-            DefaultPolicy::Replaced
+        if (self.image.topic_config(topic)).is_some_and(|it| it.contains_key("cleanup.policy")) {
+            PolicyStatus::OfTopic
+        } else if self.replacement(DEFAULT_POLICY_KEY).is_some() {
+            PolicyStatus::Replaced
         } else if is_dynamic || self.defaults().is_some() {
-            DefaultPolicy::Confirmed
+            PolicyStatus::Confirmed
         } else {
-            DefaultPolicy::Unconfirmed
+            PolicyStatus::Unconfirmed
+        }
+    }
+
+    /// Returns whether every broker is known to apply the same policy to a topic with `status`.
+    pub(super) fn is_policy_shared(&self, status: PolicyStatus) -> bool {
+        match status {
+            PolicyStatus::OfTopic => true,
+            PolicyStatus::Confirmed | PolicyStatus::Replaced => !has_broker_policy(self.image),
+            PolicyStatus::Unconfirmed => false,
         }
     }
 
@@ -80,12 +96,12 @@ impl AgreedRetention<'_> {
     }
 
     fn replacement(&self, key: &str) -> Option<&str> {
-        let file = RetentionDefaults(self.shared.retention_defaults.as_str());
-        let agreed = Some(self.defaults().unwrap_or(RetentionDefaults::UNLIMITED));
-        let dynamic = |key: &str| self.shared.dynamic_settings(self.image)(key);
-        agreed
-            .filter(|it| *it != file)?
-            .replacement(key, file, dynamic)
+        if self.replaces_nothing {
+            return None;
+        }
+        let own = RetentionDefaults(self.shared.retention_defaults.as_str());
+        let agreed = self.defaults().unwrap_or(RetentionDefaults::UNLIMITED);
+        agreed.replacement(key, own, self.shared.dynamic_settings(self.image))
     }
 
     /// Returns the text of the defaults that replace those in this broker's file, or
@@ -115,8 +131,8 @@ impl AgreedRetention<'_> {
         let replaced = self.replacements();
         if self.has_too_few_responses() {
             tracing::warn!(
-                "this broker deletes nothing by the retention defaults in its file until it knows \
-                 those of most registered brokers. Run `highwater cluster health`"
+                "this broker deletes nothing by the retention defaults in its file while it waits \
+                 for those of other registered brokers. Run `highwater cluster health`"
             );
         } else if !replaced.is_empty() {
             tracing::warn!(
@@ -126,4 +142,11 @@ impl AgreedRetention<'_> {
             );
         }
     }
+}
+
+/// Returns whether any broker has a dynamic cleanup policy of its own.
+fn has_broker_policy(image: &Image) -> bool {
+    let mut configs =
+        (image.brokers().keys()).filter_map(|id| image.config(&ConfigResource::broker(*id)));
+    configs.any(|it| it.contains_key(DEFAULT_POLICY_KEY))
 }

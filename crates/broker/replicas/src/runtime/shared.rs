@@ -11,14 +11,15 @@ use protocol::Text;
 use replica_core::BrokerView;
 use settings::BrokerConfig;
 use timeline::Timeline;
-use types::{BrokerEpoch, BrokerId, Instant, Uuid};
+use types::{BrokerEpoch, BrokerId, Uuid};
 
 use crate::monitoring::counters::Counters;
 use crate::runtime::agreed_retention::SurveyedRetention;
 use crate::runtime::calls::Target;
 use crate::runtime::controllers::Controllers;
 use crate::runtime::deadlines::Deadlines;
-use crate::runtime::sync::{Mutex, Swap};
+use crate::runtime::metadata_age::MetadataAge;
+use crate::runtime::sync::Swap;
 
 /// The services that all components of a broker use. Components cannot reach each other through it.
 pub struct Shared {
@@ -37,8 +38,7 @@ pub struct Shared {
     /// Randomness for IDs that must be unique and unpredictable.
     pub entropy: Arc<dyn Entropy>,
     pub image: Swap<Image>,
-    /// See [`Self::note_metadata_current`]. A leaf lock.
-    pub metadata_current_at: Mutex<Instant>,
+    pub metadata_age: Arc<MetadataAge>,
     pub controllers: Controllers,
     pub clock: ClusterClock,
     pub deadlines: Deadlines,

@@ -13,13 +13,11 @@ use metadata::{ConfigResource, Delta, Image};
 use partition_log::LogConfig;
 use quota_core::AddressLimits;
 use replica_core::{Durability, ReplicaSettings};
-use settings::{BrokerConfig, DEFAULT_POLICY_KEY, TopicConfig};
+use settings::{BrokerConfig, TopicConfig};
 
 use crate::partitions::PartitionSettings;
-use crate::runtime::agreed_retention::DefaultPolicy;
+use crate::runtime::agreed_retention::PolicyStatus;
 use crate::runtime::shared::Shared;
-
-const POLICY: &str = "cleanup.policy";
 
 impl Shared {
     /// Returns a lookup function for the settings that an operator has stored for this broker.
@@ -110,11 +108,8 @@ impl Shared {
         let is_catalogue = topic == REMOTE_LOG_METADATA && self.config.tiering.enabled;
         let flushes_before_deletion = topic == SHARE_GROUP_STATE;
         let may_delete = !image.has_unaccepted_rollback();
-        let has_own_policy = (image.topic_config(topic)).is_some_and(|it| it.contains_key(POLICY));
-        let default_policy = self.agreed_retention(image).default_policy();
-        let is_policy_confirmed = has_own_policy || default_policy != DefaultPolicy::Unconfirmed;
-        let is_policy_replaced = !has_own_policy && default_policy == DefaultPolicy::Replaced;
-        let is_policy_shared = has_own_policy || is_policy_confirmed && !has_broker_policy(image);
+        let agreed = self.agreed_retention(image);
+        let policy_status = agreed.policy_status(topic);
         let mut topic = self.topic_config(image, topic);
         topic.unclean_leader_election_enable &= may_delete;
         let flushed = topic.flush_messages == 1;
@@ -131,8 +126,9 @@ impl Shared {
             segment_index_bytes: topic.segment_index_bytes.into(),
             index_interval_bytes: topic.index_interval_bytes.into(),
             compacted: policy.compact,
-            only_compacted: (policy.compact || is_policy_replaced) && !policy.delete,
-            is_delete_policy_shared: policy.delete && is_policy_shared,
+            only_compacted: (policy.compact || policy_status == PolicyStatus::Replaced)
+                && !policy.delete,
+            is_delete_policy_shared: policy.delete && agreed.is_policy_shared(policy_status),
             min_compaction_lag_ms: milliseconds(topic.min_compaction_lag_ms),
             max_compaction_lag_ms: (topic.max_compaction_lag_ms != i64::MAX)
                 .then(|| milliseconds(topic.max_compaction_lag_ms)),
@@ -173,17 +169,12 @@ impl Shared {
             stray_percent_max,
             last_rollback: image.last_rollback(),
             has_unaccepted_rollback: !may_delete,
-            is_cleanable: policy.compact && may_delete && is_policy_confirmed,
-            is_policy_confirmed,
+            is_cleanable: policy.compact
+                && may_delete
+                && policy_status != PolicyStatus::Unconfirmed,
+            policy_status,
         }
     }
-}
-
-/// Returns whether any broker has a dynamic cleanup policy of its own.
-fn has_broker_policy(image: &Image) -> bool {
-    let mut configs =
-        (image.brokers().keys()).filter_map(|id| image.config(&ConfigResource::broker(*id)));
-    configs.any(|it| it.contains_key(DEFAULT_POLICY_KEY))
 }
 
 fn milliseconds(value: i64) -> Duration {

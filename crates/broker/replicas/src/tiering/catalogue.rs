@@ -12,9 +12,6 @@ use metadata::internal_topics::REMOTE_LOG_METADATA;
 use metadata::{Image, Topic};
 use protocol::ErrorCode;
 use protocol::messages::fetch::{FetchPartition, FetchRequest, FetchTopic, PartitionData};
-use protocol::messages::list_offsets::{
-    ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic,
-};
 use protocol::offset_timestamps::{EARLIEST, LATEST};
 use records::Batch;
 use remote_format::{RemotePartition, catalogue};
@@ -28,6 +25,7 @@ use crate::Replicas;
 use crate::locked;
 use crate::runtime::calls::describe_call_error;
 use crate::runtime::context::Context;
+use crate::runtime::offset_requests::named_offsets_request;
 use crate::runtime::sync::Mutex;
 
 const FETCH_BYTES_MAX: i32 = 1 << 20;
@@ -398,17 +396,9 @@ impl Task {
         query: OffsetQuery<'_>,
         timestamp: i64,
     ) -> Result<Offset, &'static str> {
-        let partitions = vec![ListOffsetsPartition {
-            partition_index: query.partition.0,
-            current_leader_epoch: query.leader_epoch.0,
-            timestamp,
-        }];
-        let name = Text::from(query.topic);
-        let request = ListOffsetsRequest {
-            replica_id: query.replica.0,
-            topics: vec![ListOffsetsTopic { name, partitions }],
-            ..ListOffsetsRequest::default()
-        };
+        let partitions = vec![(query.partition, query.leader_epoch)];
+        let topics = [(Text::from(query.topic), partitions)];
+        let request = named_offsets_request(query.replica, timestamp, topics);
         let response = self.call(query.leader, request).await;
         let response = response.map_err(|error| describe_call_error(&error))?;
         match response.topics.first().and_then(|it| it.partitions.first()) {

@@ -46,6 +46,7 @@ struct LeaderView {
     lineage: Lineage,
     local_bytes: u64,
     retention: TotalRetention,
+    may_delete: bool,
     is_tiered: bool,
     discards_remote: bool,
     is_restoring: bool,
@@ -310,8 +311,7 @@ impl<'a> TieredReplica<'a> {
     async fn apply_retention(&self, view: LeaderView) -> Result<LeaderView, TierProblem> {
         let log = self.task.remote_log(self.shard, &self.partition)?;
         let start = log.retained_start(&view.lineage, view.local_bytes, view.retention);
-        let is_current = (self.task.shared).has_current_settings(self.task.now().instant);
-        if !view.is_tiered || start <= view.lineage.log_start || !is_current {
+        if !view.is_tiered || start <= view.lineage.log_start || !view.may_delete {
             return Ok(view);
         }
         // A restored catalogue may have the deletions, ages and sizes of another history.
@@ -411,6 +411,7 @@ impl PartitionState {
                 bytes: config.retention_bytes,
                 now: self.log.clock().read(now).earliest,
             },
+            may_delete: self.may_delete(now.instant),
             is_tiered: self.log.is_tiered(),
             discards_remote: config.discards_remote,
             is_restoring: self.is_restoring(),

@@ -5,10 +5,10 @@ use settings::{RETENTION_DEFAULT_KEYS, RetentionDefaults};
 use types::BrokerId;
 
 /// Returns the record that updates the agreed defaults, if any has changed. `reported` returns the
-/// defaults in a broker's file, which are empty if unknown.
+/// defaults in a broker's configuration file, which are empty if unknown.
 ///
-/// The first values are the safest of all files, and are recorded once every registered broker has
-/// reported. Until then the brokers ask each other, which also covers those that do not report.
+/// The first values are the safest of all reports, and are recorded once every registered broker
+/// has reported. Until then the brokers ask each other, including those that do not report.
 #[must_use]
 pub fn decide_agreed_retention<'a>(
     image: &'a Image,
@@ -21,7 +21,8 @@ pub fn decide_agreed_retention<'a>(
         return None;
     }
     let agreed = |key| match recorded.get(key) {
-        // There is nothing to protect yet, so the first broker must not decide for all.
+        // Without topics, a value can be lowered safely. Otherwise the defaults of the first broker
+        // to register would stay in effect.
         _ if is_new_cluster => RetentionDefaults("").next_agreed_value(key, &reports),
         Some(_) => recorded.next_agreed_value(key, &reports),
         None => RetentionDefaults::safest_value(key, reports.iter().copied()),

@@ -6,7 +6,6 @@ use std::time::Duration;
 use environment::Disk as _;
 use environment_sim::Crash;
 use protocol::ErrorCode;
-use scenarios::alter_configs_request;
 use types::Offset;
 
 use super::*;
@@ -100,8 +99,7 @@ fn dropping_remote_records_counts_as_a_purge_of_the_compacted_topic() {
         ("remote.storage.enable", Some("false")),
         ("cleanup.policy", Some("compact")),
     ];
-    let response = fixture.send(1, &alter_configs_request(TEST_TOPIC, &changes));
-    assert_eq!(response.responses[0].error_code, 0);
+    fixture.alter_configs_through(0, TEST_TOPIC, &changes);
     fixture.run_for_secs(1);
     let marker = format!("/data/{TOPIC}-0/purged.4");
     assert!(fixture.disk(0).exists(Path::new(&marker)));

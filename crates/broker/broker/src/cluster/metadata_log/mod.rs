@@ -354,7 +354,7 @@ impl MetadataFetcher {
             let high_watermark = Offset(partition.high_watermark);
             self.publish_staged(listener, cx, high_watermark);
             if let Some(at) = self.caught_up_at(high_watermark) {
-                self.shared.note_metadata_current(at);
+                self.shared.metadata_age.confirm(at);
             }
         }
         self.end_fetch();

@@ -10,7 +10,7 @@ use protocol::messages::offset_for_leader_epoch::{
 };
 use replicas::locked;
 use replicas::runtime::context::Context;
-use replicas::runtime::epoch_request::epoch_request;
+use replicas::runtime::offset_requests::epoch_request;
 use types::{BrokerId, Instant, LeaderEpoch, Offset, PartitionIndex, TopicId};
 
 use super::{LOOKUP_TIMEOUT, OffsetLimits};

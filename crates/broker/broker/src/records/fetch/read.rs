@@ -169,10 +169,13 @@ impl FetchHandler {
                         // response in memory.
                         partition_read.data.log_start_offset = end.0;
                     }
-                    partition_read.data.starts_after_purge =
-                        matches!(failure, ReadFailure::OutOfRange { .. })
-                            && fetch.replica.is_some()
-                            && hosted.lock().log.starts_after_purge();
+                    if let ReadFailure::OutOfRange {
+                        starts_after_purge, ..
+                    } = failure
+                    {
+                        partition_read.data.starts_after_purge =
+                            starts_after_purge && fetch.replica.is_some();
+                    }
                     add_leader_hint(&self.shared, topic.id, partition_read)
                 }
             };

@@ -239,7 +239,7 @@ impl Source<'_> {
             };
             let read = match self.read(wanted.clone(), budget.bytes, budget.is_first, turn) {
                 Ok(read) => read,
-                Err(ReadFailure::OutOfRange { log_start }) => {
+                Err(ReadFailure::OutOfRange { log_start, .. }) => {
                     self.active.records.skip_deleted(log_start);
                     continue;
                 }

@@ -248,7 +248,7 @@ impl DeadLetterJob {
                 read.records.into_bytes().map_err(|_| Failure::Temporary)?,
                 read.next_offset,
             ),
-            Err(ReadFailure::OutOfRange { log_start }) => (Bytes::new(), log_start),
+            Err(ReadFailure::OutOfRange { log_start, .. }) => (Bytes::new(), log_start),
             _ => return Err(Failure::Temporary),
         };
         let batches = Batch::split_stored(bytes)

@@ -9,12 +9,10 @@ use std::sync::Arc;
 use codec::Text;
 use partition_log::{ImportedGap, is_replacement_marker};
 use protocol::ErrorCode;
-use protocol::messages::list_offsets::{
-    ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic,
-};
+use protocol::messages::list_offsets::ListOffsetsRequest;
 use protocol::offset_timestamps::EARLIEST;
 use records::Batch;
-use types::{BrokerId, Offset, ProducerId, TopicPartition};
+use types::{BrokerId, LeaderEpoch, Offset, ProducerId, TopicPartition};
 
 use super::gap_decision::{Acceptance, Decision, Missing, Responses, Source, Transactions};
 use super::wire::{FetchResult, decode_batches, partition_data, repair_request};
@@ -22,6 +20,7 @@ use super::{ATTEMPTS_BEFORE_COPY, FETCH_BYTES_MAX, RepairFetch};
 use crate::partitions::HostedPartition;
 use crate::runtime::context::Context;
 use crate::runtime::deadlines::{Task, TimerEvent};
+use crate::runtime::offset_requests::named_offsets_request;
 use crate::{PartitionKey, Replicas, locked};
 
 const READ_COMMITTED: i8 = 1;
@@ -363,17 +362,7 @@ fn read_transactions(response: &FetchResult, next: Offset, gap: &Range<Offset>) 
 
 /// Builds a request that a follower also serves.
 fn log_start_request(name: &TopicPartition) -> ListOffsetsRequest {
-    let partition = ListOffsetsPartition {
-        partition_index: name.partition.0,
-        current_leader_epoch: -1,
-        timestamp: EARLIEST,
-    };
-    ListOffsetsRequest {
-        replica_id: BrokerId::DEBUGGING.0,
-        topics: vec![ListOffsetsTopic {
-            name: Text::from(name.topic.as_str()),
-            partitions: vec![partition],
-        }],
-        ..ListOffsetsRequest::default()
-    }
+    let partitions = vec![(name.partition, LeaderEpoch::NONE)];
+    let topics = [(Text::from(name.topic.as_str()), partitions)];
+    named_offsets_request(BrokerId::DEBUGGING, EARLIEST, topics)
 }

@@ -5,16 +5,17 @@ use std::time::Duration;
 
 use metadata::Image;
 use protocol::messages::offset_for_leader_epoch::{
-    OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse, OffsetForLeaderPartition,
+    OffsetForLeaderEpochRequest, OffsetForLeaderPartition,
 };
 use protocol::offset_timestamps::EARLIEST;
-use types::{BrokerId, Instant, PartitionIndex};
+use types::{BrokerId, Instant};
 
 use super::{RemovedLog, Results, lacks_log_start};
 use crate::runtime::calls::LANE_REPAIR;
 use crate::runtime::context::Context;
-use crate::runtime::epoch_request::epoch_request;
-use crate::runtime::offsets_request::{offsets_by_key, offsets_request};
+use crate::runtime::offset_requests::{
+    epoch_ends_by_key, epoch_request, offsets_by_key, offsets_request,
+};
 use crate::{PartitionKey, Replicas, locked};
 
 /// The leader lists a directory for each partition of a request.
@@ -50,7 +51,7 @@ impl Replicas {
                     self.calls
                         .send(cx, to, request, move |replicas, cx, result| {
                             let image = replicas.shared.image.load();
-                            let results = results_by_key(&image, result.unwrap_or_default());
+                            let results = epoch_ends_by_key(&image, result.unwrap_or_default());
                             replicas.add_log_starts(cx, leader, logs, results);
                         });
                 }
@@ -87,7 +88,7 @@ impl Replicas {
         self.calls
             .send(cx, to, request, move |replicas, cx, response| {
                 let starts =
-                    offsets_by_key(&replicas.shared.image.load(), &response.unwrap_or_default());
+                    offsets_by_key(&replicas.shared.image.load(), response.unwrap_or_default());
                 for (key, start) in starts {
                     (results.entry(key)).and_modify(|it| it.log_start_offset = start.0);
                 }
@@ -117,15 +118,4 @@ fn build_request(
         requires_intact_log: true,
         ..epoch_request(image, sender, partitions)
     }
-}
-
-fn results_by_key(image: &Image, response: OffsetForLeaderEpochResponse) -> Results {
-    let mut results = Results::new();
-    for topic in response.topics {
-        if let Some(id) = image.topics().id_of(&topic.topic) {
-            let partitions = topic.partitions.into_iter();
-            results.extend(partitions.map(|it| ((id, PartitionIndex(it.partition)), it)));
-        }
-    }
-    results
 }
