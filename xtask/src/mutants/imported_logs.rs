@@ -420,8 +420,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "imported logs: a restart deletes the records before the start of the leader",
             edits: &[edit(
                 "broker/replicas/src/partitions/divergence.rs",
-                "&& self.ignored_log_start().is_some()",
-                "&& self.ignored_log_start().is_some() && !MUTATED",
+                "if self.ignored_log_start().is_some()",
+                "if self.ignored_log_start().is_some() && !MUTATED",
             )],
         }],
         test("clusters", "compacted_follower_reports_and_keeps"),

@@ -131,8 +131,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "start offsets: a truncation deletes the kept records",
             edits: &[edit(
                 "broker/replicas/src/partitions/divergence.rs",
-                "&& !self.log.has_previous_records()",
-                "&& !self.log.has_previous_records() && !MUTATED",
+                "return self.begin_copy(now, offset);",
+                "if !MUTATED { return self.begin_copy(now, offset); }",
             )],
         }],
         test("clusters", "compacted_records_are_truncated"),
