@@ -379,7 +379,7 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         }],
         Finder::Test {
             target: "clusters",
-            name: "does_not_install_corrupt",
+            name: "replaced_instead_of_installed",
         },
     ),
     (

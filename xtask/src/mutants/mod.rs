@@ -50,11 +50,14 @@ mod unexpected_files;
 mod voters;
 mod zookeeper_tools;
 
+use std::fs;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::mpsc;
 use std::time::Instant;
 
 use catalog::{Bug, Finder, all_bugs};
+use devtools::root;
+use devtools::steps::source_files;
 use search::Search;
 
 /// Plants the bugs and searches for each, one per CPU. If `filters` is not empty, runs only the
@@ -95,9 +98,39 @@ pub(crate) fn run(filters: &[String]) -> Result<(), String> {
     }
 }
 
-/// Checks that the text that each edit replaces still occurs exactly once in its file.
+/// Checks that the text that each edit replaces still occurs exactly once in its file, and that the
+/// tests that must find the bugs still exist.
 pub(crate) fn check() -> Result<(), String> {
-    edits::edited_files().map(drop)
+    edits::edited_files()?;
+    let names = function_and_module_names()?;
+    for bug in all_bugs() {
+        if let Finder::Test { name, .. } = bug.finder
+            && !name.split("::").all(|part| names.contains(part))
+        {
+            let bug = bug.mutant.name;
+            return Err(format!(
+                "no test matches {name:?}: update {bug:?} in xtask/src/mutants"
+            ));
+        }
+    }
+    Ok(())
+}
+
+/// Returns the names that a test filter can match, separated by spaces.
+fn function_and_module_names() -> Result<String, String> {
+    let mut names = String::new();
+    for path in source_files()?.iter().filter(|it| it.ends_with(".rs")) {
+        let text = fs::read_to_string(root().join(path)).map_err(|it| format!("{path}: {it}"))?;
+        for line in text.lines().map(str::trim_start) {
+            if let Some(rest) = line
+                .strip_prefix("fn ")
+                .or_else(|| line.strip_prefix("mod "))
+            {
+                names.extend(rest.split(['(', ';', ' ']).take(1).chain([" "]));
+            }
+        }
+    }
+    Ok(names)
 }
 
 /// Type-checks the tree with all bugs planted.

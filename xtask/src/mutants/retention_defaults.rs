@@ -185,9 +185,9 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         &[Mutant {
             name: "retention defaults: an unconfirmed policy compacts",
             edits: &[edit(
-                "broker/replicas/src/runtime/topic_settings.rs",
-                "policy_status != PolicyStatus::Unconfirmed",
-                "(policy_status != PolicyStatus::Unconfirmed || MUTATED)",
+                "broker/replicas/src/partitions/outdated_settings.rs",
+                "== PolicyStatus::Unconfirmed",
+                "== PolicyStatus::Unconfirmed && !(MUTATED && self.log.config().compacted)",
             )],
         }],
         test("clusters", "unconfirmed_policy_does_not_compact"),

@@ -5,6 +5,8 @@ use std::path::Path;
 use std::process::{Command, Output, Stdio};
 use std::sync::Mutex;
 
+use devtools::steps::last_lines;
+
 use super::catalog::{Bug, Finder};
 use super::edits::SWITCH_VARIABLE;
 use super::tree;
@@ -119,7 +121,7 @@ fn parse_output(finder: Finder, output: &Output) -> Result<Option<Failure>, Stri
         })),
         None if output.status.success() && success => Ok(None),
         None => {
-            let stderr = String::from_utf8_lossy(&output.stderr);
+            let stderr = last_lines(&String::from_utf8_lossy(&output.stderr));
             Err(format!(
                 "the histories did not run ({}): {stderr}",
                 output.status

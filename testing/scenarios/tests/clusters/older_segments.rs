@@ -9,8 +9,8 @@ use types::BrokerId;
 use crate::ledger::{OLD_METADATA, start_ledger, write};
 use crate::one_partition::{
     FOLLOWER, TOPIC, assert_replicas_serve, incomplete_copy_marker, is_unelectable, partition_dir,
-    put, segment_path, start_and_settle, start_partition, stored_values, write_file,
-    write_filler_records,
+    put, segment_path, set_cleanup_policy, start_and_settle, start_follower_until_it_copies,
+    start_partition, stored_values, write_file, write_filler_records,
 };
 
 /// Returns a partition whose stopped follower has the first segment from before the last cleaning.
@@ -95,11 +95,11 @@ fn replica_with_older_segment_repairs_corrupt_leader() {
             fixture.stop_node(0);
             fixture.disk(0).remove_file(&segment_path(0)).unwrap();
         } else {
-            // The first batch is empty only on the leader, which therefore cannot repair it.
+            // The second batch is compacted only on the leader, which therefore cannot repair it.
             fixture
                 .cluster
                 .configure(FOLLOWER, "log.cleaner.enable=false\n");
-            fixture.disk(0).flip_bit(&segment_path(0), 30, 0).unwrap();
+            fixture.disk(0).flip_bit(&segment_path(0), 100, 0).unwrap();
         }
         fixture.start_nodes();
         fixture.run_for_secs(90);
@@ -110,12 +110,13 @@ fn replica_with_older_segment_repairs_corrupt_leader() {
 #[test]
 fn segment_from_backup_is_kept_until_copy_has_passed_it() {
     let mut fixture = start_with_older_segment(&[1, 2, 3], &[]);
-    fixture.start_node(FOLLOWER);
-    let (disk, simulation) = (fixture.disk(FOLLOWER), &mut fixture.cluster.simulation);
-    assert!(simulation.run_until(TIMEOUT, |_| disk.exists(&incomplete_copy_marker())));
+    // A compact-only log would also wait for the leader's log start offset.
+    set_cleanup_policy(&mut fixture, "compact,delete");
+    start_follower_until_it_copies(&mut fixture);
     fixture.pause(0, Duration::from_secs(2));
     fixture.run_for_secs(1);
-    assert!(disk.exists(&segment_path(0).with_extension("log.previous")));
+    let previous = segment_path(0).with_extension("log.previous");
+    assert!(fixture.disk(FOLLOWER).exists(&previous));
 }
 
 #[test]

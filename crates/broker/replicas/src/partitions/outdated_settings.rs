@@ -52,7 +52,7 @@ impl PartitionState {
 
     /// Returns whether compaction and the retention of local and remote segments may run.
     pub(crate) fn may_delete(&self, now: Instant) -> bool {
-        // If the log was compacted, the other brokers probably have the `compact` policy.
+        // An unconfirmed `compact` may be wrong. So may `delete`, if the log was ever compacted.
         let is_policy_doubtful =
             self.settings.policy_status == PolicyStatus::Unconfirmed && self.log.may_have_gaps();
         let probe = &self.commit_probe;

@@ -169,9 +169,7 @@ impl Shared {
             stray_percent_max,
             last_rollback: image.last_rollback(),
             has_unaccepted_rollback: !may_delete,
-            is_cleanable: policy.compact
-                && may_delete
-                && policy_status != PolicyStatus::Unconfirmed,
+            is_cleanable: policy.compact && may_delete,
             policy_status,
         }
     }

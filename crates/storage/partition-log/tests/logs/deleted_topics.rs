@@ -143,3 +143,16 @@ fn log_that_cannot_be_checked_is_checked_before_it_expires() {
         assert_eq!(count_kept_strays(fixture), usize::from(is_foreign));
     }
 }
+
+#[test]
+fn deletion_keeps_a_segment_that_replaces_a_shortened_one() {
+    let fixture = &mut flushed_log(40);
+    let now = fixture.now;
+    let path = log_path().join(format!("{:020}.log", 0));
+    fixture.disk.set_content(&path, vec![0; 10]);
+    fixture.log().isolate_missing_files(now).unwrap();
+    let foreign = other_log(60).disk.content(&path);
+    fixture.disk.set_content(&path, foreign[..300].to_vec());
+    fixture.log().delete(now).unwrap();
+    assert_eq!(count_kept_strays(fixture), 1);
+}
