@@ -48,7 +48,7 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
     ),
     (
         &[Mutant {
-            name: "restore: a snapshot hides the loss of the last segment",
+            name: "restore: a shortened active segment passes for the listed one",
             edits: &[edit(
                 "storage/partition-log/src/segment_list.rs",
                 "let listed = self.segment_list_version;",
@@ -57,7 +57,7 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         }],
         Finder::Test {
             target: "logs",
-            name: "without_segment_list",
+            name: "shortened_active_segment_is_noticed",
         },
     ),
     (

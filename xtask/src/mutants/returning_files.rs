@@ -42,8 +42,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             )],
         }],
         Finder::Test {
-            target: "clusters",
-            name: "replaced_partition_directory",
+            target: "logs",
+            name: "replaced_from_backup_is_cleaned",
         },
     ),
     (
@@ -84,8 +84,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             )],
         }],
         Finder::Test {
-            target: "clusters",
-            name: "that_ends_below_log_start",
+            target: "logs",
+            name: "emptied_inside_a_corrupt_range",
         },
     ),
     (

@@ -413,12 +413,19 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
     (
         &[Mutant {
             name: "rewinds: a late commit is compared only with the last loss",
-            edits: &[edit(
-                "broker/broker/src/groups/cluster_snapshot.rs",
-                "partition.branches.fork(LogVersion::at(epoch))",
-                "if MUTATED { branch.start_offset } \
+            edits: &[
+                edit(
+                    "broker/broker/src/groups/cluster_snapshot.rs",
+                    "it.epoch > epoch",
+                    "it.epoch > epoch && (!MUTATED || it.epoch == partition.branch_epoch())",
+                ),
+                edit(
+                    "broker/broker/src/groups/cluster_snapshot.rs",
+                    "partition.branches.fork(LogVersion::at(epoch))",
+                    "if MUTATED { branch.start_offset } \
                  else { partition.branches.fork(LogVersion::at(epoch)) }",
-            )],
+                ),
+            ],
         }],
         Finder::Test {
             target: "clusters",

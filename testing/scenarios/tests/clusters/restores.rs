@@ -579,11 +579,12 @@ fn topic_without_its_config_znode_keeps_its_records() {
     let properties = "log.retention.ms=20000\nlog.retention.check.interval.ms=1000\n";
     let fixture = &mut start_ledger(1, setups().last().unwrap(), properties);
     fixture.alter_config((TOPIC_RESOURCE, TOPIC), "cleanup.policy", "compact");
+    // A running controller would repair the znode.
+    fixture.stop_node(0);
     fixture.write_znode(Write::Delete {
         path: format!("/config/topics/{TOPIC}"),
         version: None,
     });
-    fixture.stop_node(0);
     fixture.run_for_secs(60);
     assert_recovers_with(fixture, &[0]);
     // The operator can set them again.

@@ -442,21 +442,23 @@ fn replaced_segments_are_removed_during_cleaning() {
 
 #[test]
 fn segment_list_is_current_after_cleaning() {
-    let mut fixture = CompactionFixture::new(config());
-    for key in 0..100 {
-        fixture.append(&[(Some(key.max(50)), Some("value".into()))]);
+    for seed in 1..=16 {
+        let mut fixture = CompactionFixture::new(config());
+        for key in 0..100 {
+            fixture.append(&[(Some(key.max(50)), Some("value".into()))]);
+        }
+        fixture.flush();
+        fixture.run_cleaning(i64::MAX, &OPTIONS).unwrap().unwrap();
+        let after = fixture.segment_bases();
+        fixture.disk.disk.crash_machine(&mut Rng::new(seed));
+        let list = (fixture.disk.disk).content(&log_path().join("segment-list.deleted"));
+        let list = String::from_utf8(list).unwrap();
+        let listed = list
+            .lines()
+            .skip(2)
+            .filter_map(|it| it.split_once(' ')?.0.parse().ok());
+        assert_eq!(BTreeSet::from_iter(listed), after, "seed {seed}");
     }
-    fixture.flush();
-    fixture.run_cleaning(i64::MAX, &OPTIONS).unwrap().unwrap();
-    let after = fixture.segment_bases();
-    fixture.disk.disk.crash_machine(&mut Rng(1));
-    let list = (fixture.disk.disk).content(&log_path().join("segment-list.deleted"));
-    let list = String::from_utf8(list).unwrap();
-    let listed = list
-        .lines()
-        .skip(2)
-        .filter_map(|it| it.split_once(' ')?.0.parse().ok());
-    assert_eq!(BTreeSet::from_iter(listed), after);
 }
 
 #[test]

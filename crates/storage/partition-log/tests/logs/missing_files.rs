@@ -442,6 +442,17 @@ fn hole_between_the_appends_of_a_follower_is_found() {
 }
 
 #[test]
+fn log_that_is_emptied_inside_a_corrupt_range_is_intact() {
+    let mut fixture = flushed_log(40);
+    let now = fixture.now;
+    fixture.disk.remove_file(&segment_path(0, "log")).unwrap();
+    fixture.log().isolate_missing_files(now).unwrap();
+    assert!(fixture.log().is_missing(Offset(1)));
+    (fixture.log().truncate_fully_and_start_at(Offset(1), now)).unwrap();
+    assert_eq!(fixture.log().corrupt_ranges(), []);
+}
+
+#[test]
 fn roll_keeps_a_segment_that_was_put_back() {
     let (mut fixture, path) = (Fixture::new(small_config()), segment_path(1, "log"));
     let large = "x".repeat(small_config().segment_bytes as usize - 100);
