@@ -25,6 +25,7 @@ mod many_logs;
 mod migration;
 mod min_isr;
 mod mistakes;
+mod outdated_settings;
 mod permissions;
 mod postponed_logs;
 mod provenance;

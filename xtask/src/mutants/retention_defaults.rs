@@ -139,17 +139,6 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
     ),
     (
         &[Mutant {
-            name: "retention defaults: the file applies before the survey",
-            edits: &[edit(
-                "broker/replicas/src/runtime/agreed_retention.rs",
-                ".unwrap_or(RetentionDefaults::UNLIMITED)",
-                ".unwrap_or(if MUTATED { own } else { RetentionDefaults::UNLIMITED })",
-            )],
-        }],
-        test("clusters", "before_the_controller_is_upgraded"),
-    ),
-    (
-        &[Mutant {
             name: "retention defaults: a survey is not applied",
             edits: &[edit(
                 "broker/broker/src/cluster/retention_survey.rs",
@@ -183,17 +172,6 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
     ),
     (
         &[Mutant {
-            name: "retention defaults: an unconfirmed policy compacts",
-            edits: &[edit(
-                "broker/replicas/src/partitions/outdated_settings.rs",
-                "== PolicyStatus::Unconfirmed",
-                "== PolicyStatus::Unconfirmed && !(MUTATED && self.log.config().compacted)",
-            )],
-        }],
-        test("clusters", "unconfirmed_policy_does_not_compact"),
-    ),
-    (
-        &[Mutant {
             name: "retention defaults: a replaced policy adopts any start offset",
             edits: &[edit(
                 "broker/replicas/src/runtime/topic_settings.rs",
@@ -216,68 +194,46 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
     ),
     (
         &[Mutant {
-            name: "retention defaults: outdated settings delete remote records",
+            name: "retention defaults: the file applies before the survey",
             edits: &[edit(
-                "broker/replicas/src/tiering/maintenance.rs",
-                "|| !view.may_delete",
-                "|| !view.may_delete && !MUTATED",
+                "broker/replicas/src/partitions/partition_settings.rs",
+                "Unknown => false",
+                "Unknown => MUTATED",
             )],
         }],
-        test("effects", "remote_retention_waits"),
+        test("clusters", "policy_of_a_responding_broker"),
     ),
     (
         &[Mutant {
-            name: "retention defaults: an unconfirmed policy deletes",
+            name: "retention defaults: an unconfirmed policy compacts",
             edits: &[edit(
-                "broker/replicas/src/partitions/outdated_settings.rs",
-                "!is_policy_doubtful",
-                "(!is_policy_doubtful || MUTATED)",
+                "broker/replicas/src/partitions/partition_settings.rs",
+                "=> !self.log.may_have_gaps()",
+                "=> !self.log.may_have_gaps() || MUTATED",
             )],
         }],
-        test("clusters", "applies_the_limits_of_a_topic"),
+        test("clusters", "unconfirmed_policy_does_not_compact"),
     ),
     (
         &[Mutant {
             name: "retention defaults: an unconfirmed policy stops all retention",
             edits: &[edit(
-                "broker/replicas/src/partitions/outdated_settings.rs",
-                "&& self.log.may_have_gaps()",
-                "&& (self.log.may_have_gaps() || MUTATED)",
+                "broker/replicas/src/partitions/partition_settings.rs",
+                "!self.log.may_have_gaps()",
+                "!MUTATED && !self.log.may_have_gaps()",
             )],
         }],
         test("clusters", "applies_the_limits_of_a_topic"),
     ),
     (
         &[Mutant {
-            name: "retention defaults: outdated settings delete records",
+            name: "retention defaults: an incomplete survey is discarded",
             edits: &[edit(
-                "broker/replicas/src/partitions/hosting.rs",
-                "if !self.may_delete(",
-                "if !MUTATED && !self.may_delete(",
+                "broker/broker/src/cluster/retention_survey.rs",
+                "known.extend(",
+                "if MUTATED && !is_complete { known.clear(); } known.extend(",
             )],
         }],
-        test("clusters", "cut_off_leader_does_not_delete"),
-    ),
-    (
-        &[Mutant {
-            name: "retention defaults: outdated settings compact records",
-            edits: &[edit(
-                "broker/replicas/src/disks/compaction.rs",
-                "Ok(_) if !may_delete",
-                "Ok(_) if !may_delete && !MUTATED",
-            )],
-        }],
-        test("clusters", "cut_off_leader_does_not_delete"),
-    ),
-    (
-        &[Mutant {
-            name: "retention defaults: a busy partition waits for the controller",
-            edits: &[edit(
-                "broker/replicas/src/partitions/outdated_settings.rs",
-                "(probe.has_committed",
-                "(probe.has_committed && !MUTATED",
-            )],
-        }],
-        test("clusters", "continues_without_a_controller"),
+        test("clusters", "policy_of_a_responding_broker"),
     ),
 ];

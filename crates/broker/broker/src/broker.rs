@@ -38,6 +38,7 @@ use crate::background::{self, Background};
 use crate::cluster::lifecycle::{Lifecycle, LifecycleListener, Registration};
 use crate::cluster::metadata_log::MetadataFetcher;
 use crate::cluster::retention_survey::RetentionSurvey;
+use crate::cluster::settings_check::SettingsCheck;
 use crate::coordinator::Coordinators;
 use crate::discovery::{Discovery, leader_queries};
 use crate::dispatch::gate::RequestGate;
@@ -104,6 +105,7 @@ pub struct Broker {
     pub(crate) lifecycle: Lifecycle,
     pub(crate) metadata_log: Arc<MetadataFetcher>,
     pub(crate) retention_survey: RetentionSurvey,
+    pub(crate) settings_check: SettingsCheck,
     pub(crate) security: Arc<ListenerSecurity>,
     pub(crate) listener_settings: ListenerSettingsUpdater,
     pub(crate) forwarding: Arc<Forwarding>,
@@ -147,6 +149,18 @@ fn highest_controller_epoch(directories: &[LogDirectory]) -> ControllerEpoch {
     epochs.max().unwrap_or(ControllerEpoch::NONE)
 }
 
+/// Sets the disk reserve of each log directory, and fails if there is none.
+fn prepare_directories(parts: &BrokerParts) -> Result<(), StartError> {
+    if parts.directories.is_empty() {
+        let reason = "no log directory is usable: set log.dirs to at least one that can be written";
+        return Err(StartError(reason.into()));
+    }
+    for directory in &parts.directories {
+        directory.set_reserve(parts.config.log.disk_reserve_bytes);
+    }
+    Ok(())
+}
+
 fn new_shared(parts: &BrokerParts) -> Shared {
     Shared {
         retention_defaults: parts.config.retention_defaults().into(),
@@ -166,6 +180,7 @@ fn new_shared(parts: &BrokerParts) -> Shared {
         entropy: Arc::clone(&parts.entropy),
         image: Swap::from_pointee(Image::empty()),
         metadata_age: Arc::default(),
+        settings_digest: Default::default(),
         controllers: Controllers::new(&parts.config, parts.voters.clone()),
         clock: Default::default(),
         deadlines: Deadlines::default(),
@@ -178,16 +193,9 @@ impl Broker {
     /// Creates a broker that hosts no replicas until it has received metadata. Fails if no log
     /// directory is usable.
     pub fn new(parts: BrokerParts) -> Result<Self, StartError> {
-        if parts.directories.is_empty() {
-            let reason =
-                "no log directory is usable: set log.dirs to at least one that can be written";
-            return Err(StartError(reason.into()));
-        }
+        prepare_directories(&parts)?;
         let shared = Arc::new(new_shared(&parts));
         let (config, directories) = (parts.config, parts.directories);
-        for directory in &directories {
-            directory.set_reserve(config.log.disk_reserve_bytes);
-        }
         let incarnation = new_incarnation_id(&*parts.entropy);
         let registration = Registration::new(incarnation, &config, parts.endpoints, &directories);
         let controller_epoch = highest_controller_epoch(&directories);
@@ -224,6 +232,7 @@ impl Broker {
             gate: RequestGate::default(),
             lifecycle: Lifecycle::new(&shared, &replicas, &metadata_log, &calls, registration),
             retention_survey: RetentionSurvey::new(&shared, &calls),
+            settings_check: SettingsCheck::new(&shared, &calls),
             listener_settings: ListenerSettingsUpdater::new(&shared, &security, &calls),
             forwarding: Arc::new(Forwarding::new(&shared, &metadata_log, &calls)),
             discovery,
@@ -392,6 +401,7 @@ fn complete_call(
     deliver!(metadata_log, |listener| listener);
     deliver!(lifecycle, |listener| listener);
     deliver!(retention_survey, |broker| broker);
+    deliver!(settings_check, |broker| broker);
     deliver!(forwarding);
     deliver!(discovery);
     deliver!(producer_ids);
@@ -409,7 +419,7 @@ fn run_response_handler(
     cx: &mut Context<'_>,
     task: impl FnOnce(&Broker, &mut Context<'_>) + Send + 'static,
 ) {
-    if matches!(lane, Lane::Metadata | Lane::Repair) {
+    if matches!(lane, Lane::Metadata | Lane::Repair | Lane::Settings) {
         broker.background.defer(cx, task);
     } else {
         task(broker, cx);

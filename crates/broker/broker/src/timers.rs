@@ -16,7 +16,7 @@ impl Broker {
         }
     }
 
-    /// Checks the ISRs and the resources of this broker, and samples the consumer lag.
+    /// Checks the ISRs, resources and settings of this broker, and samples the consumer lag.
     fn run_monitors(&self, cx: &mut Context<'_>) {
         self.replicas.check_peer_contact(cx);
         self.replicas.check_isrs(cx);
@@ -34,6 +34,7 @@ impl Broker {
             let closed = broker.security.closed_listeners();
             broker.replicas.check_listeners(cx, !closed.is_empty());
             broker.replicas.send_directory_assignments(cx);
+            broker.settings_check.tick(broker, cx);
             broker.leader_lag.tick(&broker.replicas.partitions, cx.now);
             broker.lag_exporter.tick(cx);
         });

@@ -5,7 +5,7 @@ use crate::{ConfigResource, Image, Record};
 /// The key in the settings of [`ConfigResource::internal`]. As a pseudo broker config key, it
 /// returns only the values that replace those in the broker's file.
 pub const AGREED_RETENTION_KEY: &str = "highwater.agreed.retention";
-/// The value of that pseudo key while a broker knows too few of the other brokers' files.
+/// The value of that pseudo key while a broker waits for the defaults of other brokers.
 pub const RETENTION_PAUSED: &str = "paused";
 
 impl Image {

@@ -35,6 +35,8 @@ pub enum Lane {
     ConsumerLag,
     /// The balancer's DescribeLogDirs requests, which may wait for the broker's disks.
     LogDirs,
+    /// Comparisons of the dynamic settings between brokers, while one lacks a controller.
+    Settings,
     /// Exchanges of timeline events with a controller.
     Timeline,
     /// A controller's registration with the active controller.
@@ -68,6 +70,7 @@ impl Lane {
             | Self::FetchFlushed
             | Self::CatchUp
             | Self::Repair
+            | Self::Settings
             | Self::Markers
             | Self::ShareState
             | Self::ShareRecords

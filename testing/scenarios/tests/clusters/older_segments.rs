@@ -3,14 +3,14 @@
 use std::time::Duration;
 
 use environment::Disk as _;
-use scenarios::{Fixture, TIMEOUT, TOPIC_RESOURCE, produce_request};
+use scenarios::{Fixture, TOPIC_RESOURCE, produce_request};
 use types::BrokerId;
 
 use crate::ledger::{OLD_METADATA, start_ledger, write};
 use crate::one_partition::{
-    FOLLOWER, TOPIC, assert_replicas_serve, incomplete_copy_marker, is_unelectable, partition_dir,
-    put, segment_path, set_cleanup_policy, start_and_settle, start_follower_until_it_copies,
-    start_partition, stored_values, write_file, write_filler_records,
+    FOLLOWER, TOPIC, assert_replicas_serve, is_unelectable, partition_dir, put, segment_path,
+    set_cleanup_policy, start_and_settle, start_follower_until_it_copies, start_partition,
+    stored_values, write_file, write_filler_records,
 };
 
 /// Returns a partition whose stopped follower has the first segment from before the last cleaning.

@@ -1,8 +1,14 @@
 //! A broker that cannot reach the controller misses a change of a topic's settings.
 
-use scenarios::{Fixture, Layout, TOPIC_RESOURCE, broker_id, produce_request};
+use std::time::Duration;
+
+use scenarios::{
+    ACL_CLUSTER, DESCRIBE_CONFIGS, Fixture, Layout, TOPIC_RESOURCE, allow_all_except, broker_id,
+    produce_request,
+};
 use types::Offset;
 
+use crate::compacted::AUTHORIZER;
 use crate::one_partition::{TOPIC, partition_files, put, start_partition_in};
 
 const FREQUENT_CLEANUP: &str = "log.initial.task.delay.ms=100\nlog.cleaner.backoff.ms=100\n\
@@ -11,17 +17,27 @@ const FREQUENT_CLEANUP: &str = "log.initial.task.delay.ms=100\nlog.cleaner.backo
 /// Writes a key twice to member 1, whose `limit` protects the records for 30 seconds.
 fn start(policy: &str, limit: &str) -> Fixture {
     let configs = [("cleanup.policy", policy), (limit, "30000")];
+    let properties = format!("{FREQUENT_CLEANUP}{AUTHORIZER}");
     let replicas = [broker_id(1).0];
-    let mut fixture =
-        start_partition_in(Layout::Separate(2), FREQUENT_CLEANUP, &replicas, &configs);
+    let mut fixture = start_partition_in(Layout::Separate(3), &properties, &replicas, &configs);
+    // The brokers have no other permission than ClusterAction.
+    fixture.create_acls(allow_all_except(ACL_CLUSTER, DESCRIBE_CONFIGS));
     for key in ["a", "a", "b"] {
         put(&mut fixture, key, Some("1"));
     }
     fixture
 }
 
-fn log_bytes(fixture: &Fixture) -> usize {
-    let files = partition_files(fixture, 1);
+fn log_start(fixture: &Fixture) -> Offset {
+    fixture.broker(1).replica_views()[0].log_start
+}
+
+fn change_topic(fixture: &mut Fixture, key: &str, value: &str) {
+    fixture.alter_configs_through(2, (TOPIC_RESOURCE, TOPIC), &[(key, Some(value))]);
+}
+
+fn log_bytes(fixture: &Fixture, member: usize) -> usize {
+    let files = partition_files(fixture, member);
     let logs = files
         .iter()
         .filter(|(path, _)| path.extension().is_some_and(|it| it == "log"));
@@ -36,29 +52,81 @@ fn cut_off_leader_does_not_delete_by_outdated_settings() {
     ] {
         for is_raised in [true, false] {
             let fixture = &mut start(policy, limit);
-            let before = log_bytes(fixture);
+            let before = log_bytes(fixture, 1);
             fixture.disconnect(0, 1);
             if is_raised {
-                let changes = [(limit, Some("900000"))];
-                fixture.alter_configs_through(2, (TOPIC_RESOURCE, TOPIC), &changes);
+                change_topic(fixture, limit, "900000");
             }
             fixture.run_for_secs(60);
             fixture.heal();
             fixture.run_for_secs(30);
-            assert_eq!(log_bytes(fixture) == before, is_raised, "{limit}");
+            assert_eq!(log_bytes(fixture, 1) == before, is_raised, "{limit}");
         }
     }
 }
 
 #[test]
-fn retention_continues_without_a_controller_while_writes_are_committed() {
-    let fixture = &mut start("delete", "retention.ms");
+fn cut_off_follower_does_not_compact_by_an_outdated_policy() {
+    let replicas = [2, 1].map(|it| broker_id(it).0);
+    let configs = [("min.insync.replicas", "1")];
+    let fixture =
+        &mut start_partition_in(Layout::Separate(3), FREQUENT_CLEANUP, &replicas, &configs);
     fixture.disconnect(0, 1);
-    fixture.run_for_secs(60);
-    assert_eq!(fixture.broker(1).replica_views()[0].log_start, Offset::ZERO);
+    fixture.run_for_secs(20);
+    change_topic(fixture, "cleanup.policy", "delete");
+    // The follower asks the other brokers once a second.
+    fixture.run_for_secs(2);
+    for _ in 0..30 {
+        put(fixture, "a", Some("1"));
+    }
+    assert_eq!(log_bytes(fixture, 1), log_bytes(fixture, 2));
+}
+
+#[test]
+fn confirmation_from_before_a_pause_does_not_count() {
+    let fixture = &mut start("delete", "retention.ms");
+    fixture.stop_node(0);
+    fixture.run_for_secs(8);
     let batch = fixture.batch(Some(b"c"), Some(b"1"));
     let response = fixture.produce_to(1, &produce_request(TOPIC, 0, batch));
     assert_eq!(response.error_code, 0);
-    fixture.run_for_secs(5);
-    assert_eq!(fixture.broker(1).replica_views()[0].log_start, Offset(3));
+    fixture.pause(1, Duration::from_secs(60));
+    fixture.start_node(0);
+    fixture.run_for_secs(15);
+    change_topic(fixture, "retention.ms", "900000");
+    fixture.disconnect(0, 1);
+    fixture.run_for_secs(90);
+    assert_eq!(log_start(fixture), Offset::ZERO);
+}
+
+#[test]
+fn idle_partition_expires_while_the_controller_is_down() {
+    let fixture = &mut start("delete", "retention.ms");
+    fixture.stop_node(0);
+    fixture.run_for_secs(60);
+    assert_eq!(log_start(fixture), Offset(3));
+}
+
+#[test]
+fn majority_without_a_controller_yields_to_a_broker_that_has_one() {
+    let fixture = &mut start("delete", "retention.ms");
+    for member in [1, 3] {
+        fixture.disconnect(0, member);
+    }
+    change_topic(fixture, "retention.ms", "900000");
+    fixture.run_for_secs(60);
+    assert_eq!(log_start(fixture), Offset::ZERO);
+}
+
+#[test]
+fn isolated_broker_deletes_only_if_its_volume_is_nearly_full() {
+    let fixture = &mut start("delete", "retention.ms");
+    for member in [0, 2, 3] {
+        fixture.disconnect(1, member);
+    }
+    fixture.run_for_secs(60);
+    assert_eq!(log_start(fixture), Offset::ZERO);
+    fixture.disk(1).set_free_space(0);
+    fixture.run_for_secs(20);
+    assert_eq!(log_start(fixture), Offset(3));
 }

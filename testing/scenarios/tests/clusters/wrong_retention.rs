@@ -269,6 +269,17 @@ fn unconfirmed_policy_applies_the_limits_of_a_topic_unless_it_was_compacted() {
 }
 
 #[test]
+fn policy_of_a_responding_broker_applies_while_another_is_down() {
+    let fixture = &mut start_before_upgrade();
+    restart_with(fixture, 2, COMPACT);
+    fixture.stop_node(3);
+    fixture.alter_config((TOPIC_RESOURCE, TOPIC), "retention.ms", "1");
+    restart_with(fixture, 1, "");
+    assert_eq!(replaced_values(fixture, 1), RETENTION_PAUSED);
+    assert_eq!(stored(fixture, 1), RECORDS);
+}
+
+#[test]
 fn follower_with_a_replaced_policy_keeps_its_records() {
     let fixture = &mut start(setups().next().expect("a setup"), "");
     let leader = fixture.partition(TOPIC, 0).leader;

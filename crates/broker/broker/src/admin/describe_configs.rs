@@ -29,6 +29,7 @@ use super::diagnostics::{self, BROKER_LOGGER, OptionalDiagnostics};
 use super::tiering_status;
 use crate::api::access::{Access, Operation, Resource, Topics, topic_without_acl_check};
 use crate::api::request::Request;
+use crate::cluster::settings_check::{SETTINGS_DIGEST_KEY, SettingsReport};
 use crate::security::listeners::ListenerSecurity;
 
 const CLIENT_METRICS: i8 = ConfigResourceType::CLIENT_METRICS.0;
@@ -89,6 +90,7 @@ pub(crate) fn describe_configs(
                     .chain(requested_strays(replicas, &image, resource))
                     .chain(requested_clock_error(shared, resource, cx.now))
                     .chain(requested_retention(shared, &image, resource))
+                    .chain(requested_digest(shared, resource, cx.now))
                     .chain(requested_comparison(&image, resource))
                     .chain(requested_tier_statuses(replicas, &image, resource, cx.now))
                     .chain(requested_listener_problems(security, resource))
@@ -118,13 +120,15 @@ fn authorize_describe(
         GROUP => Resource::group(name),
         _ => Resource::CLUSTER,
     };
-    let allowed = access.check(Operation::DescribeConfigs, described);
-    allowed.map_err(|error| {
-        (
-            error,
-            format!("DESCRIBE_CONFIGS on {described} is not allowed."),
-        )
-    })
+    // Brokers ask each other for the digest, and may have no other permission.
+    let keys = resource.configuration_keys.as_deref().unwrap_or_default();
+    let is_digest_only = keys.len() == 1 && is_broker_queried_for(resource, SETTINGS_DIGEST_KEY);
+    let (operation, name) = match is_digest_only {
+        true => (Operation::ClusterAction, "CLUSTER_ACTION"),
+        false => (Operation::DescribeConfigs, "DESCRIBE_CONFIGS"),
+    };
+    (access.check(operation, described))
+        .map_err(|error| (error, format!("{name} on {described} is not allowed.")))
 }
 
 fn describe_topic(
@@ -285,6 +289,18 @@ fn requested_retention(
             AGREED_RETENTION_KEY,
             shared.agreed_retention(image).replacements(),
         )
+    })
+}
+
+/// Returns an entry if the request contains [`SETTINGS_DIGEST_KEY`].
+fn requested_digest(
+    shared: &Shared,
+    resource: &DescribeConfigsResource,
+    now: Now,
+) -> Option<DescribeConfigsResourceResult> {
+    is_broker_queried_for(resource, SETTINGS_DIGEST_KEY).then(|| {
+        let report = SettingsReport::new(shared, now.instant);
+        diagnostic_entry(SETTINGS_DIGEST_KEY, report.encode())
     })
 }
 

@@ -1,9 +1,10 @@
 //! Cluster membership: registration, heartbeats and controlled shutdown, replication of the
-//! metadata log, and the survey of the other brokers' retention defaults.
+//! metadata log, and comparisons of the settings with those of the other brokers.
 
 pub(crate) mod lifecycle;
 pub(crate) mod metadata_log;
 pub(crate) mod retention_survey;
+pub(crate) mod settings_check;
 
 use settings::BrokerConfig;
 

@@ -134,7 +134,7 @@ impl RetentionSurvey {
     fn finish(&self, broker: &Broker, cx: &mut Context<'_>) {
         let image = self.shared.image.load();
         let agreed = Arc::new(self.result(&image, cx.now.instant));
-        let is_paused = *agreed == SurveyedRetention::TooFewResponses;
+        let is_paused = matches!(*agreed, SurveyedRetention::Incomplete(_));
         if self.shared.surveyed_retention.load_full() != agreed {
             self.shared.surveyed_retention.store(agreed);
             self.shared.agreed_retention(&image).warn();
@@ -156,9 +156,8 @@ impl RetentionSurvey {
         state.majority_since =
             (2 * known.len() > registered).then(|| state.majority_since.unwrap_or(now));
         let has_waited = (state.majority_since).is_some_and(|it| now.since(it) >= GRACE_PERIOD);
-        if known.len() < registered && !has_waited {
-            return SurveyedRetention::TooFewResponses;
-        }
+        let is_complete = known.len() == registered || has_waited;
+        known.extend((!is_complete).then_some(RetentionDefaults::UNLIMITED));
         let safest = |key| {
             Some((
                 key,
@@ -166,7 +165,11 @@ impl RetentionSurvey {
             ))
         };
         let values = RETENTION_DEFAULT_KEYS.into_iter().filter_map(safest);
-        SurveyedRetention::Found(RetentionDefaults::format(values))
+        let text = RetentionDefaults::format(values);
+        match is_complete {
+            true => SurveyedRetention::Found(text),
+            false => SurveyedRetention::Incomplete(text),
+        }
     }
 }
 

@@ -71,6 +71,12 @@ impl Replicas {
         &self.directories_low_on_space() | &unexplained
     }
 
+    /// Returns whether any log directory is on a volume that is nearly full (blocking).
+    pub fn is_nearly_full(&self) -> bool {
+        let mut online = self.online_directories().into_iter();
+        online.any(|(_, it)| it.is_full() || it.space_for_moves() == 0)
+    }
+
     fn directories_low_on_space(&self) -> BTreeSet<usize> {
         let online = self.online_directories().into_iter();
         let low = online.filter(|(_, directory)| directory.is_full());

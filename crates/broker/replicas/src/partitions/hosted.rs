@@ -20,7 +20,6 @@ use types::{BrokerId, LeaderEpoch, Now, Offset, PartitionEpoch, TopicId, TopicPa
 use super::due_checks::{Check, DueChecks};
 use super::in_doubt::InDoubt;
 use super::log_copy::LogCopy;
-use super::outdated_settings::CommitProbe;
 use super::{Completeness, PartitionSettings};
 use crate::monitoring::counters::TopicCounters;
 use crate::monitoring::problems::ReplicaProblem;
@@ -85,7 +84,7 @@ pub struct PartitionState {
     /// The log's latest leader epoch, if it was found to be above the partition's. A rollback would
     /// have raised that first, so the epoch is corrupt or from another partition.
     pub(crate) unissued_epoch: Option<LeaderEpoch>,
-    pub(super) commit_probe: CommitProbe,
+    pub(super) metadata_age: Arc<MetadataAge>,
     /// The leader's log start offset, if it differs from that of this compact-only log.
     pub(crate) differing_log_start: Option<Offset>,
     /// The leader epoch in which this replica last completed the restore of a deleted topic.
@@ -132,7 +131,7 @@ impl HostedPartition {
             is_last_resort_leader: false,
             epoch_ahead: None,
             unissued_epoch: None,
-            commit_probe: CommitProbe::new(metadata_age),
+            metadata_age,
             differing_log_start: None,
             restored_epoch: LeaderEpoch::NONE,
             completeness: Completeness::Unchecked,

@@ -9,7 +9,6 @@ use replica_core::Role;
 use types::{Now, PartitionIndex, TopicId};
 
 use super::due_checks::Check;
-use super::outdated_settings::may_be_outdated;
 use super::{HostedPartition, PartitionState};
 use crate::Replicas;
 use crate::fetcher::move_throttle::is_isr_lagging;
@@ -127,7 +126,7 @@ impl Replicas {
             .live_config(&self.shared.image.load())
             .log
             .producer_id_expiration_ms;
-        let is_suspended = may_be_outdated(&self.shared.metadata_age, cx.now.instant);
+        let is_suspended = !(self.shared.metadata_age).has_current_settings(cx.now.instant);
         let mut next_removal = is_suspended.then(|| cx.now.instant + RETENTION_RETRY_DELAY);
         for hosted in self.partitions.all() {
             let result = hosted.run_maintenance(cx.now, expiration_ms, &mut cx.effects);
@@ -272,7 +271,6 @@ impl HostedPartition {
     ) -> Result<Option<types::Instant>, LogError> {
         let maintained = self.change_unless_stalled(now, effects, |hosted| {
             let mut work = || -> Result<_, LogError> {
-                hosted.probe_commits(now.instant);
                 hosted.enforce_retention(now)?;
                 hosted.log.delete_segments_below_start(now)?;
                 hosted

@@ -22,7 +22,6 @@ pub(crate) mod leader_isolation;
 mod log_copy;
 mod opening;
 pub(crate) mod origin;
-mod outdated_settings;
 mod partition_settings;
 mod postponed;
 mod proposals;

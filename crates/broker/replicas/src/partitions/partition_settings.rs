@@ -4,8 +4,9 @@ use std::sync::Arc;
 
 use partition_log::LogConfig;
 use replica_core::ReplicaSettings;
-use types::LeaderEpoch;
+use types::{Instant, LeaderEpoch};
 
+use super::PartitionState;
 use crate::runtime::agreed_retention::PolicyStatus;
 
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -21,4 +22,18 @@ pub struct PartitionSettings {
     /// Whether the log cleaner may compact the log.
     pub(crate) is_cleanable: bool,
     pub(crate) policy_status: PolicyStatus,
+}
+
+impl PartitionState {
+    /// Returns whether the settings are certain enough for compaction, and for the retention of
+    /// local and remote segments.
+    pub(crate) fn may_delete(&self, now: Instant) -> bool {
+        let is_policy_certain = match self.settings.policy_status {
+            PolicyStatus::Unknown => false,
+            // A policy with `compact` may be wrong. So may any other, if the log was compacted.
+            PolicyStatus::Unconfirmed => !self.log.may_have_gaps(),
+            PolicyStatus::OfTopic | PolicyStatus::Confirmed | PolicyStatus::Replaced => true,
+        };
+        is_policy_certain && self.metadata_age.has_current_settings(now)
+    }
 }

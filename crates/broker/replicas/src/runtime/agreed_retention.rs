@@ -12,8 +12,8 @@ use crate::runtime::shared::Shared;
 #[derive(PartialEq, Eq, Debug)]
 pub enum SurveyedRetention {
     NotAsked,
-    /// Brokers that have not responded may keep more.
-    TooFewResponses,
+    /// Like `Found`, but without limits, because the brokers that have not responded may keep more.
+    Incomplete(String),
     /// The text of the defaults that keep what any responding broker would keep.
     Found(String),
 }
@@ -27,8 +27,10 @@ pub(crate) enum PolicyStatus {
     Confirmed,
     /// It is limited to what the agreed policy allows too.
     Replaced,
-    /// It is from this broker's configuration file, and no policy is agreed yet.
+    /// It is from this broker's configuration file, and some brokers have not reported theirs.
     Unconfirmed,
+    /// It is from that file, and the other brokers have not been asked yet.
+    Unknown,
 }
 
 /// The agreed retention defaults at one point in time.
@@ -62,15 +64,22 @@ impl AgreedRetention<'_> {
     }
 
     pub(super) fn policy_status(&self, topic: &str) -> PolicyStatus {
+        let topic = self.image.topic_config(topic);
+        if topic.is_some_and(|it| it.contains_key("cleanup.policy")) {
+            return PolicyStatus::OfTopic;
+        }
         let is_dynamic = self.shared.dynamic_settings(self.image)(DEFAULT_POLICY_KEY).is_some();
-        if (self.image.topic_config(topic)).is_some_and(|it| it.contains_key("cleanup.policy")) {
-            PolicyStatus::OfTopic
-        } else if self.replacement(DEFAULT_POLICY_KEY).is_some() {
-            PolicyStatus::Replaced
-        } else if is_dynamic || self.defaults().is_some() {
-            PolicyStatus::Confirmed
-        } else {
-            PolicyStatus::Unconfirmed
+        match (
+            self.surveyed.as_deref(),
+            self.replacement(DEFAULT_POLICY_KEY),
+        ) {
+            _ if is_dynamic => PolicyStatus::Confirmed,
+            (Some(SurveyedRetention::NotAsked), _) => PolicyStatus::Unknown,
+            // No further response can restrict an empty policy.
+            (_, Some("")) => PolicyStatus::Replaced,
+            (Some(SurveyedRetention::Incomplete(_)), _) => PolicyStatus::Unconfirmed,
+            (_, Some(_)) => PolicyStatus::Replaced,
+            (_, None) => PolicyStatus::Confirmed,
         }
     }
 
@@ -79,20 +88,25 @@ impl AgreedRetention<'_> {
         match status {
             PolicyStatus::OfTopic => true,
             PolicyStatus::Confirmed | PolicyStatus::Replaced => !has_broker_policy(self.image),
-            PolicyStatus::Unconfirmed => false,
+            PolicyStatus::Unconfirmed | PolicyStatus::Unknown => false,
         }
     }
 
-    fn defaults(&self) -> Option<RetentionDefaults<'_>> {
+    fn defaults(&self) -> RetentionDefaults<'_> {
         match self.surveyed.as_deref() {
-            None => Some(RetentionDefaults(self.image.agreed_retention())),
-            Some(SurveyedRetention::Found(text)) => Some(RetentionDefaults(text)),
-            Some(SurveyedRetention::NotAsked | SurveyedRetention::TooFewResponses) => None,
+            None => RetentionDefaults(self.image.agreed_retention()),
+            Some(SurveyedRetention::Found(text) | SurveyedRetention::Incomplete(text)) => {
+                RetentionDefaults(text)
+            }
+            Some(SurveyedRetention::NotAsked) => RetentionDefaults::UNLIMITED,
         }
     }
 
-    fn has_too_few_responses(&self) -> bool {
-        self.surveyed.as_deref() == Some(&SurveyedRetention::TooFewResponses)
+    fn is_paused(&self) -> bool {
+        matches!(
+            self.surveyed.as_deref(),
+            Some(SurveyedRetention::Incomplete(_))
+        )
     }
 
     fn replacement(&self, key: &str) -> Option<&str> {
@@ -100,8 +114,7 @@ impl AgreedRetention<'_> {
             return None;
         }
         let own = RetentionDefaults(self.shared.retention_defaults.as_str());
-        let agreed = self.defaults().unwrap_or(RetentionDefaults::UNLIMITED);
-        agreed.replacement(key, own, self.shared.dynamic_settings(self.image))
+        (self.defaults()).replacement(key, own, self.shared.dynamic_settings(self.image))
     }
 
     /// Returns the text of the defaults that replace those in this broker's file, or
@@ -109,10 +122,11 @@ impl AgreedRetention<'_> {
     /// either.
     #[must_use]
     pub fn replacements(&self) -> String {
-        if self.has_too_few_responses() {
+        if self.is_paused() {
             return RETENTION_PAUSED.to_owned();
         }
-        let keys = (RETENTION_DEFAULT_KEYS.into_iter()).filter(|_| self.defaults().is_some());
+        let is_known = self.surveyed.as_deref() != Some(&SurveyedRetention::NotAsked);
+        let keys = RETENTION_DEFAULT_KEYS.into_iter().filter(|_| is_known);
         RetentionDefaults::format(keys.filter_map(|key| Some((key, self.replacement(key)?))))
     }
 
@@ -129,7 +143,7 @@ impl AgreedRetention<'_> {
     /// Warns of the replacements, if there are any.
     pub fn warn(&self) {
         let replaced = self.replacements();
-        if self.has_too_few_responses() {
+        if self.is_paused() {
             tracing::warn!(
                 "this broker deletes nothing by the retention defaults in its file while it waits \
                  for those of other registered brokers. Run `highwater cluster health`"

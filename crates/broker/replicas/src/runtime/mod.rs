@@ -12,6 +12,7 @@ pub mod offset_requests;
 pub(crate) mod partition_queue;
 pub(crate) mod quorum_voters;
 pub mod return_address;
+pub mod settings_digest;
 pub mod shared;
 pub mod sync;
 pub mod topic_settings;

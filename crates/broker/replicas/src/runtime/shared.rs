@@ -19,6 +19,7 @@ use crate::runtime::calls::Target;
 use crate::runtime::controllers::Controllers;
 use crate::runtime::deadlines::Deadlines;
 use crate::runtime::metadata_age::MetadataAge;
+use crate::runtime::settings_digest::SettingsDigest;
 use crate::runtime::sync::Swap;
 
 /// The services that all components of a broker use. Components cannot reach each other through it.
@@ -39,6 +40,7 @@ pub struct Shared {
     pub entropy: Arc<dyn Entropy>,
     pub image: Swap<Image>,
     pub metadata_age: Arc<MetadataAge>,
+    pub settings_digest: SettingsDigest,
     pub controllers: Controllers,
     pub clock: ClusterClock,
     pub deadlines: Deadlines,

@@ -106,10 +106,17 @@ fn dropping_remote_records_counts_as_a_purge_of_the_compacted_topic() {
 }
 
 #[test]
-fn remote_retention_waits_for_the_controller() {
-    let mut fixture = start_with(Layout::Separate(1), SHORT_LOCAL_LOG, &ConfigSource::Unset);
+fn remote_retention_waits_while_the_broker_is_isolated() {
+    let properties = format!("{PROPERTIES}{SHORT_LOCAL_LOG}");
+    let mut fixture = Fixture::start_new(Layout::Separate(2), &properties);
+    // Member 1 must host the catalogue too.
+    fixture.stop_node(2);
+    let configs = [TIERED, SMALL_SEGMENTS];
+    fixture.create_assigned_topic(TOPIC, &[&[scenarios::broker_id(1).0]], &configs);
     write_segments(&mut fixture, TOPIC, 6);
     wait_for_uploads(&mut fixture, 4, 5);
+    fixture.start_node(2);
+    fixture.run_for_secs(15);
     fixture.alter_config(TEST_TOPIC, "retention.ms", "100000");
     let log_start = |it: &Fixture| {
         let mut replicas = it.broker(1).replica_views().into_iter();
@@ -117,6 +124,7 @@ fn remote_retention_waits_for_the_controller() {
         replica.expect("a replica").log_start
     };
     fixture.disconnect(0, 1);
+    fixture.disconnect(2, 1);
     fixture.run_for_secs(120);
     assert_eq!(log_start(&fixture), Offset::ZERO);
     fixture.heal();
