@@ -104,4 +104,37 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         }],
         test("clusters", "idle_partition_expires"),
     ),
+    (
+        &[Mutant {
+            name: "outdated settings: a filling volume waits",
+            edits: &[edit(
+                "broker/replicas/src/disks/free_space.rs",
+                "< sample.decrease",
+                "< sample.decrease && !MUTATED",
+            )],
+        }],
+        test("clusters", "before_its_volume_fills"),
+    ),
+    (
+        &[Mutant {
+            name: "outdated settings: the digest covers secrets",
+            edits: &[edit(
+                "broker/replicas/src/runtime/settings_digest.rs",
+                "|| key.starts_with",
+                "|| MUTATED || key.starts_with",
+            )],
+        }],
+        test("clusters", "digest_covers_only"),
+    ),
+    (
+        &[Mutant {
+            name: "outdated settings: any reader gets the digest",
+            edits: &[edit(
+                "broker/broker/src/admin/describe_configs.rs",
+                "is_digest_query(resource).then",
+                "(is_digest_query(resource) || MUTATED).then",
+            )],
+        }],
+        test("clusters", "digest_covers_only"),
+    ),
 ];

@@ -3,14 +3,15 @@
 use std::time::Duration;
 
 use scenarios::{
-    ACL_CLUSTER, DESCRIBE_CONFIGS, Fixture, Layout, TOPIC_RESOURCE, allow_all_except, broker_id,
-    produce_request,
+    ACL_CLUSTER, BROKER_RESOURCE, DESCRIBE_CONFIGS, Fixture, Layout, TOPIC_RESOURCE,
+    allow_all_except, broker_id, describe_configs_request, produce_request,
 };
 use types::Offset;
 
 use crate::compacted::AUTHORIZER;
 use crate::one_partition::{TOPIC, partition_files, put, start_partition_in};
 
+const DIGEST: &str = "highwater.settings.digest";
 const FREQUENT_CLEANUP: &str = "log.initial.task.delay.ms=100\nlog.cleaner.backoff.ms=100\n\
     log.retention.check.interval.ms=1000\n";
 
@@ -129,4 +130,42 @@ fn isolated_broker_deletes_only_if_its_volume_is_nearly_full() {
     fixture.disk(1).set_free_space(0);
     fixture.run_for_secs(20);
     assert_eq!(log_start(fixture), Offset(3));
+}
+
+#[test]
+fn isolated_broker_deletes_before_its_volume_fills() {
+    let fixture = &mut start("delete", "retention.ms");
+    for member in [0, 2, 3] {
+        fixture.disconnect(1, member);
+    }
+    // At this rate, the volume would be full after 400 seconds.
+    for second in 0..60 {
+        fixture.disk(1).set_free_space((400 - second) << 20);
+        fixture.run_for_secs(1);
+    }
+    assert_eq!(log_start(fixture), Offset(3));
+}
+
+fn digest(fixture: &mut Fixture, keys: &[&str]) -> Option<String> {
+    let id = broker_id(1).to_string();
+    let request = describe_configs_request((BROKER_RESOURCE, &id), Some(keys));
+    let entries = fixture.send_to(1, 4, &request).results.remove(0).configs;
+    let entry = entries.iter().find(|it| it.name.as_str() == DIGEST)?;
+    entry.value.as_ref().map(ToString::to_string)
+}
+
+#[test]
+fn digest_covers_only_the_settings_that_affect_deletions() {
+    let fixture = &mut start_partition_in(Layout::Separate(1), "", &[broker_id(1).0], &[]);
+    let before = digest(fixture, &[DIGEST]).unwrap();
+    fixture.set_cluster_default("max.connections", "1000");
+    fixture.stop_node(0);
+    fixture.start_node(0);
+    fixture.run_for_secs(20);
+    assert_eq!(digest(fixture, &[DIGEST]).unwrap(), before);
+    fixture.set_cluster_default("log.retention.ms", "900000");
+    fixture.run_for_secs(1);
+    assert_ne!(digest(fixture, &[DIGEST]).unwrap(), before);
+    // Such a request needs DescribeConfigs instead of ClusterAction.
+    assert_eq!(digest(fixture, &[DIGEST, "log.dirs"]), None);
 }

@@ -121,9 +121,7 @@ fn authorize_describe(
         _ => Resource::CLUSTER,
     };
     // Brokers ask each other for the digest, and may have no other permission.
-    let keys = resource.configuration_keys.as_deref().unwrap_or_default();
-    let is_digest_only = keys.len() == 1 && is_broker_queried_for(resource, SETTINGS_DIGEST_KEY);
-    let (operation, name) = match is_digest_only {
+    let (operation, name) = match is_digest_query(resource) {
         true => (Operation::ClusterAction, "CLUSTER_ACTION"),
         false => (Operation::DescribeConfigs, "DESCRIBE_CONFIGS"),
     };
@@ -292,15 +290,20 @@ fn requested_retention(
     })
 }
 
-/// Returns an entry if the request contains [`SETTINGS_DIGEST_KEY`].
+/// Returns whether the request contains [`SETTINGS_DIGEST_KEY`] and no other key.
+fn is_digest_query(resource: &DescribeConfigsResource) -> bool {
+    let keys = resource.configuration_keys.as_deref().unwrap_or_default();
+    keys.len() == 1 && is_broker_queried_for(resource, SETTINGS_DIGEST_KEY)
+}
+
 fn requested_digest(
     shared: &Shared,
     resource: &DescribeConfigsResource,
     now: Now,
 ) -> Option<DescribeConfigsResourceResult> {
-    is_broker_queried_for(resource, SETTINGS_DIGEST_KEY).then(|| {
+    is_digest_query(resource).then(|| {
         let report = SettingsReport::new(shared, now.instant);
-        diagnostic_entry(SETTINGS_DIGEST_KEY, report.encode())
+        diagnostic_entry(SETTINGS_DIGEST_KEY, report.encode(shared))
     })
 }
 

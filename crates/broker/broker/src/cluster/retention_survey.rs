@@ -10,11 +10,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use environment::Lane;
-use metadata::{ConfigResourceType, Image};
+use metadata::Image;
 use protocol::ErrorCode;
-use protocol::messages::describe_configs::{
-    DescribeConfigsRequest, DescribeConfigsResource, DescribeConfigsResult,
-};
+use protocol::messages::describe_configs::DescribeConfigsResult;
 use replicas::locked;
 use replicas::runtime::agreed_retention::SurveyedRetention;
 use replicas::runtime::calls::{CallIds, Calls};
@@ -25,6 +23,7 @@ use replicas::runtime::sync::Mutex;
 use settings::{RETENTION_DEFAULT_KEYS, RetentionDefaults, Source};
 use types::{BrokerEpoch, BrokerId, Instant};
 
+use super::broker_configs_request;
 use crate::admin::describe_configs::source_code;
 use crate::broker::Broker;
 
@@ -95,8 +94,9 @@ impl RetentionSurvey {
             self.finish(broker, cx);
         }
         for (id, epoch, to) in targets {
+            let request = broker_configs_request(id, RetentionDefaults::source_keys());
             self.calls
-                .send(cx, to, request(id), move |broker, cx, response| {
+                .send(cx, to, request, move |broker, cx, response| {
                     let result = response.ok().and_then(|mut it| it.results.pop());
                     let result = result.filter(|it| it.error_code == ErrorCode::None.code());
                     let defaults = result.map(|it| (epoch, static_defaults(&it)));
@@ -170,18 +170,6 @@ impl RetentionSurvey {
             true => SurveyedRetention::Found(text),
             false => SurveyedRetention::Incomplete(text),
         }
-    }
-}
-
-fn request(broker: BrokerId) -> DescribeConfigsRequest {
-    DescribeConfigsRequest {
-        resources: vec![DescribeConfigsResource {
-            resource_type: ConfigResourceType::BROKER.0,
-            resource_name: broker.to_string().into(),
-            configuration_keys: Some(RetentionDefaults::source_keys().map(Into::into).collect()),
-        }],
-        include_synonyms: true,
-        ..DescribeConfigsRequest::default()
     }
 }
 

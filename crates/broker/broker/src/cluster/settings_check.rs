@@ -5,13 +5,11 @@
 //! freeing space. Only the other brokers can tell the two cases apart.
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use environment::Lane;
-use metadata::ConfigResourceType;
-use protocol::messages::describe_configs::{
-    DescribeConfigsRequest, DescribeConfigsResource, DescribeConfigsResponse,
-};
+use protocol::messages::describe_configs::DescribeConfigsResponse;
 use replicas::locked;
 use replicas::runtime::calls::{CallIds, Calls};
 use replicas::runtime::context::Context;
@@ -19,6 +17,7 @@ use replicas::runtime::shared::Shared;
 use replicas::runtime::sync::Mutex;
 use types::{BrokerId, Instant};
 
+use super::broker_configs_request;
 use crate::broker::Broker;
 
 /// Pseudo broker config key that returns a [`SettingsReport`].
@@ -26,7 +25,7 @@ pub(crate) const SETTINGS_DIGEST_KEY: &str = "highwater.settings.digest";
 /// A round must end well before the previous confirmation expires.
 const REQUEST_TIMEOUT: Duration = Duration::from_millis(1500);
 
-/// What a broker says of its dynamic settings.
+/// The state of a broker's dynamic settings.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct SettingsReport {
     digest: u64,
@@ -37,26 +36,41 @@ pub(crate) struct SettingsReport {
 impl SettingsReport {
     pub(crate) fn new(shared: &Shared, now: Instant) -> Self {
         Self {
-            // The image may only be newer than the confirmation.
+            // Read this first, so that the image is at least as new as the confirmation.
             is_current: shared.metadata_age.is_current(now),
             digest: shared.settings_digest.of(&shared.image.load_full()),
         }
     }
 
-    pub(crate) fn encode(self) -> String {
-        format!("{:x} {}", self.digest, self.is_current)
+    pub(crate) fn encode(self, shared: &Shared) -> String {
+        format!(
+            "{} {:x} {}",
+            cluster_id(shared),
+            self.digest,
+            self.is_current
+        )
     }
 
-    /// Returns `None` for an error, and for a response from Kafka or an earlier release.
-    fn decode(response: &DescribeConfigsResponse) -> Option<Self> {
-        let entries = &response.results.first()?.configs;
-        let entry = (entries.iter()).find(|it| it.name.as_str() == SETTINGS_DIGEST_KEY)?;
-        let mut words = entry.value.as_deref()?.split(' ');
+    /// Returns `None` if the report is from another cluster.
+    fn decode(text: &str, cluster_id: &str) -> Option<Self> {
+        let text = text.strip_prefix(cluster_id)?;
+        let mut words = text.strip_prefix(' ')?.split(' ');
         Some(Self {
             digest: u64::from_str_radix(words.next()?, 16).ok()?,
             is_current: words.next()?.parse().ok()?,
         })
     }
+}
+
+/// Returns `None` for an error, and for a response from Kafka or an earlier release.
+fn read_report(shared: &Shared, response: &DescribeConfigsResponse) -> Option<SettingsReport> {
+    let entries = &response.results.first()?.configs;
+    let entry = (entries.iter()).find(|it| it.name.as_str() == SETTINGS_DIGEST_KEY)?;
+    SettingsReport::decode(entry.value.as_deref()?, cluster_id(shared))
+}
+
+fn cluster_id(shared: &Shared) -> &str {
+    shared.cluster_id.get().map_or("", String::as_str)
 }
 
 /// All methods are background work.
@@ -65,6 +79,8 @@ pub(crate) struct SettingsCheck {
     pub(crate) calls: Calls<Broker>,
     /// A leaf lock.
     round: Mutex<Round>,
+    /// Whether the settings were unconfirmed at the previous tick.
+    was_suspended: AtomicBool,
 }
 
 #[derive(Default)]
@@ -80,13 +96,17 @@ impl SettingsCheck {
             shared: Arc::clone(shared),
             calls: Calls::new(calls.clone(), Arc::clone(shared)),
             round: Mutex::default(),
+            was_suspended: AtomicBool::new(false),
         }
     }
 
     /// Asks all other brokers, unless the metadata is current or a round is in progress.
     pub(crate) fn tick(&self, broker: &Broker, cx: &mut Context<'_>) {
+        if broker.lifecycle.has_stopped() {
+            return;
+        }
+        self.warn_if_suspended(cx.now.instant);
         if self.shared.metadata_age.is_current(cx.now.instant)
-            || broker.lifecycle.has_stopped()
             || locked(&self.round).requests_in_flight > 0
         {
             return;
@@ -106,11 +126,24 @@ impl SettingsCheck {
         }
         for to in targets {
             let id = to.node;
+            let request = broker_configs_request(id, [SETTINGS_DIGEST_KEY]);
             self.calls
-                .send(cx, to, request(id), move |broker, _, response| {
-                    let report = response.ok().and_then(|it| SettingsReport::decode(&it));
+                .send(cx, to, request, move |broker, _, response| {
+                    let report = response
+                        .ok()
+                        .and_then(|it| read_report(&broker.shared, &it));
                     broker.settings_check.on_response(broker, id, report);
                 });
+        }
+    }
+
+    fn warn_if_suspended(&self, now: Instant) {
+        let is_suspended = !self.shared.metadata_age.has_current_settings(now);
+        if !self.was_suspended.swap(is_suspended, Ordering::Relaxed) && is_suspended {
+            tracing::warn!(
+                "retention and compaction are suspended until the controller or most brokers \
+                 confirm that the settings have not changed"
+            );
         }
     }
 
@@ -124,7 +157,8 @@ impl SettingsCheck {
         }
     }
 
-    /// Confirms the settings as of the start of the round, if the reports allow it.
+    /// Confirms the settings as of the start of the round, if the reports allow it. A broker that
+    /// is nearly full needs no majority, because all others may have failed.
     fn finish(&self, broker: &Broker) {
         let round = std::mem::take(&mut *locked(&self.round));
         let image = self.shared.image.load_full();
@@ -138,19 +172,22 @@ impl SettingsCheck {
         if different.iter().any(|(_, it)| it.is_current) {
             self.shared.metadata_age.revoke_settings();
         } else if has_majority || broker.replicas.is_nearly_full() {
-            // The last brokers of a failed cluster get no majority, but must not run out of space.
             self.shared.metadata_age.confirm_settings(round.started_at);
         }
     }
 }
 
-fn request(broker: BrokerId) -> DescribeConfigsRequest {
-    DescribeConfigsRequest {
-        resources: vec![DescribeConfigsResource {
-            resource_type: ConfigResourceType::BROKER.0,
-            resource_name: broker.to_string().into(),
-            configuration_keys: Some(vec![SETTINGS_DIGEST_KEY.into()]),
-        }],
-        ..DescribeConfigsRequest::default()
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn report_of_another_cluster_is_ignored() {
+        let report = SettingsReport {
+            digest: 0x1f,
+            is_current: true,
+        };
+        assert_eq!(SettingsReport::decode("one 1f true", "one"), Some(report));
+        assert_eq!(SettingsReport::decode("other 1f true", "one"), None);
     }
 }

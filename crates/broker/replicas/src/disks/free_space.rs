@@ -1,8 +1,10 @@
-//! Samples the free space of the log directories, so that a metrics scrape never waits for a
-//! volume.
+//! Samples the free space of the log directories, so that its readers never wait for a volume.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
+
+use environment::DiskUsage;
+use partition_log::space_for_moves;
 
 use crate::Replicas;
 use crate::locked;
@@ -11,6 +13,9 @@ use crate::runtime::deadlines::{Task, TimerEvent};
 use crate::runtime::sync::Mutex;
 
 const SAMPLE_INTERVAL: Duration = Duration::from_secs(5);
+/// A volume that fills within ten minutes counts as nearly full. Deleted segments keep their space
+/// for `file.delete.delay.ms`, so retention must start well before it is needed.
+const SAMPLES_UNTIL_FULL_MIN: u64 = 120;
 
 /// The latest sample of each log directory, by index. A leaf lock, never held during I/O.
 #[derive(Debug, Default)]
@@ -18,14 +23,24 @@ pub(crate) struct FreeSpace(Mutex<BTreeMap<usize, Sample>>);
 
 #[derive(Clone, Copy, Debug, Default)]
 struct Sample {
-    bytes: Option<u64>,
+    usage: Option<DiskUsage>,
+    /// By how many bytes the free space has shrunk since the previous sample.
+    decrease: u64,
     is_refreshing: bool,
 }
 
 impl FreeSpace {
     /// Returns the free bytes of a directory, or `None` if they are unknown.
     pub(crate) fn get(&self, index: usize) -> Option<u64> {
-        locked(&self.0).get(&index)?.bytes
+        Some(locked(&self.0).get(&index)?.usage?.available)
+    }
+
+    pub(super) fn is_nearly_full(&self, index: usize) -> bool {
+        let sample = locked(&self.0).get(&index).copied().unwrap_or_default();
+        sample.usage.is_some_and(|it| {
+            space_for_moves(it.available, it.total) == 0
+                || it.available / SAMPLES_UNTIL_FULL_MIN < sample.decrease
+        })
     }
 
     /// Returns whether a refresh may start. If the previous refresh is still hanging, the free
@@ -35,20 +50,20 @@ impl FreeSpace {
         let sample = samples.entry(index).or_default();
         let hangs = std::mem::replace(&mut sample.is_refreshing, true);
         if hangs {
-            sample.bytes = None;
+            sample.usage = None;
         }
         !hangs
     }
 
-    fn end_refresh(&self, index: usize, bytes: Option<u64>) {
-        let is_refreshing = false;
-        locked(&self.0).insert(
-            index,
-            Sample {
-                bytes,
-                is_refreshing,
-            },
-        );
+    fn end_refresh(&self, index: usize, usage: Option<DiskUsage>) {
+        let mut samples = locked(&self.0);
+        let sample = samples.entry(index).or_default();
+        let both = sample.usage.zip(usage);
+        *sample = Sample {
+            usage,
+            decrease: both.map_or(0, |(old, new)| old.available.saturating_sub(new.available)),
+            is_refreshing: false,
+        };
     }
 }
 
@@ -58,8 +73,9 @@ impl Replicas {
         for (index, directory) in self.online_directories() {
             if self.free_space.begin_refresh(index) {
                 self.offload(cx, move |replicas, _| {
-                    let bytes = directory.usage().ok().map(|usage| usage.available);
-                    replicas.free_space.end_refresh(index, bytes);
+                    replicas
+                        .free_space
+                        .end_refresh(index, directory.usage().ok());
                 });
             }
         }
@@ -78,14 +94,20 @@ mod tests {
     #[test]
     fn free_space_is_unknown_while_refresh_hangs() {
         let space = FreeSpace::default();
+        let usage = |available| {
+            Some(DiskUsage {
+                total: 9,
+                available,
+            })
+        };
         assert!(space.begin_refresh(0));
-        space.end_refresh(0, Some(7));
+        space.end_refresh(0, usage(7));
         assert!(space.begin_refresh(0));
         assert_eq!(space.get(0), Some(7));
         assert!(!space.begin_refresh(0));
         assert_eq!(space.get(0), None);
         assert!(space.begin_refresh(1));
-        space.end_refresh(0, Some(6));
+        space.end_refresh(0, usage(6));
         assert_eq!(space.get(0), Some(6));
     }
 }

@@ -71,10 +71,10 @@ impl Replicas {
         &self.directories_low_on_space() | &unexplained
     }
 
-    /// Returns whether any log directory is on a volume that is nearly full (blocking).
+    /// Returns whether any log directory is on a volume that is nearly full, or soon will be.
     pub fn is_nearly_full(&self) -> bool {
         let mut online = self.online_directories().into_iter();
-        online.any(|(_, it)| it.is_full() || it.space_for_moves() == 0)
+        online.any(|(index, it)| self.free_space.is_nearly_full(index) || it.is_full())
     }
 
     fn directories_low_on_space(&self) -> BTreeSet<usize> {

@@ -47,7 +47,8 @@ impl MetadataAge {
     }
 
     /// Returns whether the controller or the other brokers have just confirmed the settings.
-    pub(crate) fn has_current_settings(&self, now: Instant) -> bool {
+    #[must_use]
+    pub fn has_current_settings(&self, now: Instant) -> bool {
         let by_brokers = *locked(&self.settings_confirmed_at);
         now.since(self.confirmed_at().max(by_brokers)) <= SETTINGS_AGE_MAX
     }
