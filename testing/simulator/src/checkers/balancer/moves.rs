@@ -40,9 +40,17 @@ pub(super) fn is_online(
 }
 
 impl Transition<'_> {
-    /// Returns whether the change is a move, and not only the end of an earlier one.
+    /// Returns whether the change is a move, and not a recall or the end of an earlier move.
     pub(super) fn is_move(&self) -> bool {
-        !self.before.is_reassigning() || !self.targets().is_empty()
+        (!self.before.is_reassigning() || !self.targets().is_empty()) && !self.is_recall()
+    }
+
+    /// Returns whether the controller has only added removed logs to an election. They join as
+    /// replicas that are being removed, so nothing is copied to them.
+    fn is_recall(&self) -> bool {
+        !(self.before.has_leader() && self.after.has_leader())
+            && !self.targets().is_empty()
+            && final_replicas(self.after) == final_replicas(self.before)
     }
 
     /// Returns the first rule that the change violates.
