@@ -5,6 +5,7 @@
 //! production code has no hooks for them. All bugs are compiled into one simulator binary, and an
 //! environment variable selects which are active.
 
+mod abandoned_copies;
 mod added_segments;
 mod availability;
 mod balancer;

@@ -78,7 +78,7 @@ impl PartitionLog {
         Ok(())
     }
 
-    /// Whether the log was emptied and has not caught up yet. Such a replica must not lead.
+    /// Returns whether the log was emptied and has not caught up yet.
     #[must_use]
     pub fn is_incomplete(&self) -> bool {
         self.is_incomplete

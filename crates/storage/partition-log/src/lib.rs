@@ -19,6 +19,7 @@
 //! - Records are written first. Indexes, leader epochs, producer state and checkpoints are derived
 //!   from the log, and losing them never removes a record.
 
+mod abandoned_copy;
 mod active_marker;
 mod append;
 mod batch_crc;
@@ -88,6 +89,7 @@ mod truncation;
 mod undeletion;
 mod unread;
 
+pub use abandoned_copy::PreviousCursor;
 pub use append::{AppendInfo, LeaderBatch};
 pub use cluster_clock::ClusterClock;
 pub use compaction::{CleanableRange, Cleaning, CleaningOptions, CleaningProgress, CleaningStats};

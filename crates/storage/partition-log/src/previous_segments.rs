@@ -2,15 +2,16 @@
 //! again. Each is deleted once the new copy has passed its end.
 //!
 //! They are kept because the leader's log may contain undetected corruption. If the copy stops at
-//! such corruption, the leader repairs its log from these segments. They are not part of the log
-//! and have no other use. The last one is empty and marks where the old log ended.
+//! such corruption, the leader repairs its log from these segments. If the leader is lost, they
+//! [complete the log](crate::abandoned_copy). The last one is empty and marks where the old log
+//! ended.
 
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use codec::{Piece, Records};
-use environment::{Entry, OpenMode};
+use environment::{Entry, File, OpenMode};
 use types::{Now, Offset};
 
 use crate::directory::strays::{StrayTail, TailCause};
@@ -19,6 +20,8 @@ use crate::files::allow_missing;
 use crate::log::PartitionLog;
 use crate::names::{DELETED_SUFFIX, FileKind, PREVIOUS_SUFFIX, file_name, parse_file_name};
 use crate::scan::{BatchScan, HeaderScan};
+
+type SizedFile = (Arc<dyn File>, u64);
 
 fn log_name(base: Offset, suffix: &str) -> String {
     file_name(base, FileKind::Log) + suffix
@@ -159,14 +162,9 @@ impl PartitionLog {
     /// Returns a scan that begins at the first batch that ends above `from`, or at a corrupt header
     /// before it. Returns `None` if the segment has no such batch.
     fn seek_previous(&self, base: Offset, from: Offset) -> Result<Option<BatchScan>, LogError> {
-        let path = self.files.path(&log_name(base, PREVIOUS_SUFFIX));
-        let reading = || format!("reading {}", path.display());
-        let file = match self.files.disk().open(&path, OpenMode::Read) {
-            // An operator may have deleted it to free space.
-            Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
-            opened => opened.context(reading)?,
+        let Some((file, len)) = self.open_previous(base)? else {
+            return Ok(None);
         };
-        let len = file.len().context(reading)?;
         let mut headers = HeaderScan::new(Arc::clone(&file), len);
         let mut position = 0;
         while position < len {
@@ -178,5 +176,18 @@ impl PartitionLog {
             }
         }
         Ok(None)
+    }
+
+    /// Returns a previous segment's file and its length, or `None` if an operator has deleted it to
+    /// free space.
+    pub(crate) fn open_previous(&self, base: Offset) -> Result<Option<SizedFile>, LogError> {
+        let path = self.files.path(&log_name(base, PREVIOUS_SUFFIX));
+        let reading = || format!("reading {}", path.display());
+        let file = match self.files.disk().open(&path, OpenMode::Read) {
+            Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
+            opened => opened.context(reading)?,
+        };
+        let len = file.len().context(reading)?;
+        Ok(Some((file, len)))
     }
 }

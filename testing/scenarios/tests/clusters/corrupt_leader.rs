@@ -6,7 +6,7 @@ use scenarios::Fixture;
 
 use crate::lost_files::{KEYS, fixture_with_segments, remove_segment, stop_all};
 use crate::one_partition::{
-    FOLLOWER, assert_replicas_serve, incomplete_copy_marker, partition_dir, partition_files, put,
+    FOLLOWER, assert_replicas_serve, incomplete_copy_marker, partition_dir, partition_files,
     segment_path, start_and_settle, write_file,
 };
 
@@ -14,11 +14,11 @@ const BASE_OFFSET_BYTE: u64 = 7;
 const LEADER_EPOCH_BYTE: u64 = 14;
 const RECORD_BYTE: u64 = 65;
 /// Makes a copy roll after each batch.
-const SMALL_SEGMENTS: (&str, &str) = ("internal.segment.bytes", "100");
+pub(crate) const SMALL_SEGMENTS: (&str, &str) = ("internal.segment.bytes", "100");
 
 /// Leaves a log as an earlier release does after it has found the first segment missing: with a
 /// higher start offset and the `lost-files` marker. Such a log must be copied again.
-fn raise_start_by_loss(fixture: &Fixture, member: usize) {
+pub(crate) fn raise_start_by_loss(fixture: &Fixture, member: usize) {
     remove_segment(fixture, member, 0);
     let checkpoint = "/data/log-start-offset-checkpoint".as_ref();
     write_file(fixture, member, checkpoint, b"0\n1\nusers 0 1\n");
@@ -62,7 +62,7 @@ fn start_with_corrupt_leader(fixture: &mut Fixture, base: i64, (byte, bit): (u64
 }
 
 /// Keeps a follower's copy from getting past the second segment.
-fn stall_copy(fixture: &Fixture, member: usize) {
+pub(crate) fn stall_copy(fixture: &Fixture, member: usize) {
     fixture.disk(member).inject(DiskFault {
         operation: DiskOperation::Write,
         path_contains: segment_path(2).display().to_string(),
@@ -79,7 +79,7 @@ fn assert_cluster_recovers(fixture: &mut Fixture) {
     }
 }
 
-fn count_files(fixture: &Fixture, member: usize, extension: &str) -> usize {
+pub(crate) fn count_files(fixture: &Fixture, member: usize, extension: &str) -> usize {
     let paths = partition_files(fixture, member).into_keys();
     let matching = paths.filter(|path| path.extension().is_some_and(|it| it == extension));
     matching.count()
@@ -150,7 +150,7 @@ fn corrupt_header_within_a_response_is_repaired_without_scrub() {
 }
 
 #[test]
-fn rebuilding_followers_keep_old_segments_after_unclean_election() {
+fn rebuilding_followers_replace_a_leader_that_has_lost_its_disk() {
     let mut fixture = fixture_without_first_segments("delete");
     [1, 2].into_iter().for_each(|it| stall_copy(&fixture, it));
     start_with_corrupt_leader(&mut fixture, 2, (LEADER_EPOCH_BYTE, 0));
@@ -161,16 +161,7 @@ fn rebuilding_followers_keep_old_segments_after_unclean_election() {
     fixture.disk(0).wipe();
     fixture.run_for_secs(15);
     start_and_settle(&mut fixture, 0);
-    for key in KEYS {
-        put(&mut fixture, key, Some("new"));
-    }
-    for follower in [1, 2] {
-        let keys = crate::set_aside::stray_keys(&fixture, follower);
-        assert!(
-            KEYS[2..].iter().all(|key| keys.iter().any(|it| it == key)),
-            "{keys:?}"
-        );
-    }
+    assert_cluster_recovers(&mut fixture);
 }
 
 #[test]

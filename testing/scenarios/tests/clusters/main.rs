@@ -1,6 +1,7 @@
 //! Tests of whole clusters in the simulator. They form one binary, so that shared code is compiled
 //! once.
 
+mod abandoned_copies;
 mod added_segments;
 mod availability;
 mod blocked_threads;

@@ -56,7 +56,12 @@ impl<S: StoredShard> ShardLoader<S> {
         partition: &Arc<HostedPartition>,
     ) -> Result<LoadProgress, String> {
         if self.next_offset.is_none() {
-            let offsets = partition.lock().replica.offsets();
+            let state = partition.lock();
+            // The log of an elected replica can still change until it takes up the leadership.
+            if state.replica.leader().is_none() {
+                return Ok(LoadProgress::Incomplete);
+            }
+            let offsets = state.replica.offsets();
             self.next_offset = Some(offsets.log_start);
             self.end_offset = offsets.log_end;
         }

@@ -222,6 +222,11 @@ impl Replicas {
         let Some(registration) = image.partition(key.0, key.1) else {
             return true;
         };
+        // The intended successors may have failed in the meantime. Repair fetches are not served
+        // while the partition has no leader, so allow this replica to lead again.
+        if !registration.has_leader() {
+            self.unblock_leadership(hosted, LeadershipBlock::Corrupt);
+        }
         if self.advance_copy(cx, hosted, registration) {
             if let Some(repair_state) = locked(&self.repairs.state).get_mut(&key) {
                 repair_state.attempts = COPY_POLL_ATTEMPTS;
@@ -243,11 +248,6 @@ impl Replicas {
             // The corrupt records were repaired, or removed by retention or truncation.
             self.end_repair(cx, hosted);
             return false;
-        }
-        // The intended successors may have failed in the meantime. Repair fetches are not served
-        // while the partition has no leader, so allow this replica to lead again.
-        if !registration.has_leader() {
-            self.unblock_leadership(hosted, LeadershipBlock::Corrupt);
         }
         if let Some(index) = (attempts as usize % turns).checked_sub(damage_turns) {
             let sources = self.repair_sources(&image, registration);

@@ -1,9 +1,9 @@
 //! Replaces the log of a follower with a new copy of the leader's.
 //!
 //! The log is emptied only after the controller has recorded that this replica must not lead, and
-//! only while another replica leads. The replica stays ineligible for leadership, also across
-//! restarts, until it has reached the leader's high watermark. Its old segments are kept until
-//! then, so that a corrupt leader can repair itself from them.
+//! only while another replica leads. Until the replica has reached the leader's high watermark, it
+//! can lead only as a last resort, also after a restart. Its old segments are kept until then, for
+//! that case and for the repair of a corrupt leader.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -40,6 +40,9 @@ impl Replicas {
         let is_needed = self.is_needed_for_writes(hosted);
         if let Err(error) = self.release_old_segments(cx.now, hosted, registration) {
             cx.effects.note_disk_failure(hosted, &error);
+            return true;
+        }
+        if self.advance_abandoned_copy(cx, hosted, &image) {
             return true;
         }
         let mut state = hosted.lock();
@@ -102,6 +105,7 @@ impl Replicas {
             _ => {}
         }
         state.copy.is_leaving_isr = false;
+        let is_copying = state.log.is_incomplete();
         drop(state);
         if !is_incomplete {
             self.unblock_leadership(hosted, LeadershipBlock::Incomplete);
@@ -110,7 +114,7 @@ impl Replicas {
             // The leader added the replica back to the ISR before it saw the empty log.
             self.report_blocked_again(hosted);
         }
-        is_incomplete
+        is_incomplete || is_copying
     }
 
     /// Sets the segments from before a copy aside if the leader may lack their records, or deletes

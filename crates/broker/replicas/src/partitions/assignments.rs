@@ -369,8 +369,8 @@ impl Replicas {
         }
     }
 
-    /// Applies changed broker and topic settings to the affected replicas. Returns the leaders with
-    /// lost files, which an unclean election may now permit.
+    /// Applies changed broker and topic settings to the affected replicas. Returns the leaders that
+    /// lack records, which an unclean election may now permit.
     fn apply_configs(
         &self,
         cx: &mut Context<'_>,
@@ -402,7 +402,7 @@ impl Replicas {
                 self.update_fetch_position(&hosted, &mut cx.effects);
                 let (topic_id, index) = (hosted.topic_id, hosted.name.partition);
                 let leader = image.partition(topic_id, index).map(|it| it.leader);
-                if leader == Some(self.shared.id) && hosted.lock().log.has_lost_files() {
+                if leader == Some(self.shared.id) && hosted.lock().lacks_records() {
                     may_lead.insert((topic_id, index));
                 }
             }

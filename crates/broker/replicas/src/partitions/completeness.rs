@@ -47,15 +47,20 @@ impl CopyReason {
 }
 
 impl PartitionState {
-    /// Returns whether the log is known to lack committed records, in which case this replica must
-    /// not lead.
+    /// Returns whether the log is known to lack committed records.
+    pub(super) fn lacks_records(&self) -> bool {
+        self.log.has_lost_files() || self.log.is_incomplete()
+    }
+
+    /// Returns whether this replica must not be elected, because it lacks committed records.
     pub(crate) fn is_incomplete(&self) -> bool {
-        (self.log.has_lost_files() && !self.is_last_resort_leader) || self.log.is_incomplete()
+        self.lacks_records() && !self.is_last_resort_leader
     }
 
     /// Returns whether the log is being copied again, or needs to be.
     pub(crate) fn needs_copy(&self) -> bool {
         self.is_incomplete()
+            || self.log.is_incomplete()
             || self.copy.must_set_old_segments_aside
             || matches!(self.completeness, Completeness::Differs(_))
     }

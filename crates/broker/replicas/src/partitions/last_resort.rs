@@ -1,12 +1,11 @@
-//! Decides whether a replica that has lost files may lead.
+//! Decides whether a replica may lead although it has lost files, or has an unfinished copy of a
+//! former leader's log.
 //!
 //! Such a replica first reports its loss. It becomes electable again, as a last resort, only if the
 //! partition has no leader. A controller that compares no logs may prefer it to an intact replica,
 //! so under that one it also needs `unclean.leader.election.enable`, and waits for live replicas.
 
-use metadata::{
-    INCOMPLETE_DIRECTORY, Image, LOST_DIRECTORY, LeaderRecoveryState, PartitionRegistration,
-};
+use metadata::{INCOMPLETE_DIRECTORY, Image, LOST_DIRECTORY, PartitionRegistration};
 use partition_log::LogError;
 use types::BrokerId;
 
@@ -14,8 +13,8 @@ use super::{HostedPartition, PartitionState};
 use crate::Replicas;
 
 impl Replicas {
-    /// Returns whether a replica that has lost files must decline leadership, because its followers
-    /// would delete the records that it lacks.
+    /// Returns whether a replica that lacks records must decline leadership, because its followers
+    /// would delete them too.
     pub(crate) fn must_decline_leadership(
         &self,
         hosted: &HostedPartition,
@@ -26,18 +25,21 @@ impl Replicas {
         let mut state = hosted.lock();
         state.check_missing_directory(id, registration)?;
         let is_leader = registration.leader == id;
-        if !state.log.has_lost_files() {
-            // Without directories in the metadata, the controller can elect an unfinished copy.
-            return Ok(is_leader
-                && state.log.is_incomplete()
-                && !image.level().has_directories()
-                && registration.leader_recovery_state == LeaderRecoveryState::Recovered);
+        state.is_last_resort_leader &= state.lacks_records() && state.accepts_election(image);
+        if !state.lacks_records() {
+            return Ok(false);
         }
-        state.is_last_resort_leader &= state.accepts_election(image);
-        if (registration.replicas == [id] && !state.log.was_removed())
+        let may_lead = (registration.replicas == [id] && !state.log.was_removed())
             || (is_leader && state.is_last_resort_leader)
-            || (is_leader && !self.can_block_leadership(image) && state.accepts_election(image))
-        {
+            || (is_leader && !self.can_block_leadership(image) && state.accepts_election(image));
+        let abandons_copy = may_lead && state.log.is_incomplete();
+        let elected_in = (abandons_copy && is_leader).then_some(registration.leader_epoch);
+        state.copy.set_elected_in(elected_in);
+        if abandons_copy {
+            state.is_last_resort_leader = true;
+            return Ok(is_leader);
+        }
+        if may_lead {
             state.is_rewound |= registration.replicas == [id]
                 && state.waits_for_remote_storage()
                 && !state.log.was_removed();
@@ -59,14 +61,17 @@ impl Replicas {
 }
 
 impl PartitionState {
-    /// Makes a replica that has lost files electable, unless it must wait.
+    /// Makes a replica that lacks records electable, unless it must wait.
     pub(crate) fn check_last_resort(
         &mut self,
         local: BrokerId,
         image: &Image,
         partition: &PartitionRegistration,
     ) {
-        self.is_last_resort_leader |= self.log.has_lost_files()
+        // A leader can add a replica to the ISR before it sees that the log was emptied.
+        let is_trusted_copy = self.log.is_incomplete() && partition.counts_as_complete(local);
+        self.is_last_resort_leader |= self.lacks_records()
+            && !is_trusted_copy
             && !partition.has_leader()
             && is_known_incomplete(image, partition, local)
             && self.accepts_election(image)

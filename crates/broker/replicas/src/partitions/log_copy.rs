@@ -1,6 +1,6 @@
 //! Decides what becomes of a follower's old segments while it copies its leader's log again.
 
-use partition_log::{LogError, PartitionLog};
+use partition_log::{LogError, PartitionLog, PreviousCursor};
 use types::{Instant, LeaderEpoch, Now, Offset};
 
 use super::{FetchedData, PartitionState};
@@ -11,11 +11,11 @@ pub(crate) struct LogCopy {
     /// The leader epoch in which it began, or `NONE` if that is unknown.
     pub(crate) epoch: LeaderEpoch,
     /// The offset from which the old records are set aside already.
-    set_aside_from: Offset,
+    pub(super) set_aside_from: Offset,
     /// The offset of the first old record, or zero if that is unknown.
-    old_start: Offset,
+    pub(super) old_start: Offset,
     /// Whether a response has shown where the leader's log starts.
-    has_seen_leader_start: bool,
+    pub(super) has_seen_leader_start: bool,
     /// Whether the old segments must be set aside: there was an unclean election during the copy,
     /// or the leader lacks their oldest records.
     pub(super) must_set_old_segments_aside: bool,
@@ -26,6 +26,10 @@ pub(crate) struct LogCopy {
     pub(crate) not_before: Instant,
     /// Whether this replica leads, and another one could take over.
     pub(super) has_successor: bool,
+    /// The current leader epoch, if this replica was elected in it and the copy is unfinished.
+    pub(crate) elected_in: Option<LeaderEpoch>,
+    /// How far the old segments have been appended since that election.
+    pub(super) cursor: Option<PreviousCursor>,
 }
 
 impl LogCopy {
@@ -40,7 +44,14 @@ impl LogCopy {
             is_leaving_isr: false,
             has_successor: false,
             not_before: Instant(0),
+            elected_in: None,
+            cursor: None,
         }
+    }
+
+    pub(super) fn set_elected_in(&mut self, epoch: Option<LeaderEpoch>) {
+        self.elected_in = epoch;
+        self.cursor.take_if(|_| epoch.is_none());
     }
 }
 

@@ -5,6 +5,7 @@
 //! `assignments` applies metadata changes. `opening`, `deferred`, `postponed` and `closing` handle
 //! startup and shutdown, and `hosting` the periodic tasks in between.
 
+mod abandoned_copy;
 mod append;
 pub mod assignments;
 mod closing;

@@ -434,7 +434,7 @@ impl PartitionState {
     /// Returns whether a log that is being compared may lack flushed records, for which the
     /// election should wait.
     pub(crate) fn may_lack_flushed_records(&self) -> bool {
-        self.log.was_removed() || self.log.has_lost_files() && !self.log.was_displaced()
+        self.log.was_removed() || self.lacks_records() && !self.log.was_displaced()
     }
 }
 
@@ -448,6 +448,7 @@ fn may_need_replica(partition: &PartitionRegistration, local: BrokerId) -> bool 
 pub(super) fn is_former_branch(log: &mut PartitionLog, partition: &PartitionRegistration) -> bool {
     let branches = &partition.branches;
     !branches.is_empty()
+        && !log.is_incomplete()
         && branches.latest().epoch == partition.branch_epoch()
         && read_log_end(log).is_ok_and(|(epoch, end)| {
             epoch >= LeaderEpoch(0) && end > branches.fork(LogVersion::at(epoch))

@@ -52,8 +52,9 @@ impl LogReports {
         }
         let (end, has_lost_files, unissued) = {
             let state = &mut *hosted.lock();
+            let old_end = state.end_of_old_segments().transpose();
             (
-                read_log_end(&mut state.log),
+                old_end.unwrap_or_else(|| read_log_end(&mut state.log)),
                 state.may_lack_flushed_records(),
                 state.unissued_epoch,
             )
@@ -118,12 +119,8 @@ impl State {
     }
 }
 
-/// Returns the epoch of the last record and the log end offset. Both are `NONE` for an incomplete
-/// copy.
+/// Returns the epoch of the last record and the log end offset.
 pub(crate) fn read_log_end(log: &mut PartitionLog) -> Result<(LeaderEpoch, Offset), LogError> {
-    if log.is_incomplete() {
-        return Ok((LeaderEpoch::NONE, Offset::NONE));
-    }
     let end = log.log_end_offset();
     if end == log.log_start_offset() {
         return Ok((LeaderEpoch::NONE, end));

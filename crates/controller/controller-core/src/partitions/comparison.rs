@@ -12,7 +12,8 @@ pub struct LogReport {
     pub leader_epoch: LeaderEpoch,
     /// The epoch of the last record; negative if the log is empty or has no epochs.
     pub last_epoch: LeaderEpoch,
-    /// The log end offset; negative if the log is an incomplete copy, which must not lead.
+    /// The log end offset; negative if an earlier release reports an unfinished copy, which must
+    /// not lead.
     pub end_offset: Offset,
     /// Whether files of the log were lost, or may have been replaced by a backup.
     pub has_lost_files: bool,

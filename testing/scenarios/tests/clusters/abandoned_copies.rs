@@ -1,0 +1,148 @@
+//! A follower loses its leader while it copies that leader's log again.
+
+use environment::Disk as _;
+use environment_sim::{Crash, DiskOperation};
+use scenarios::{Fixture, TOPIC_RESOURCE, broker_id};
+
+use crate::corrupt_leader::{SMALL_SEGMENTS, count_files, raise_start_by_loss, stall_copy};
+use crate::ledger::{setups, start_ledger};
+use crate::lost_files::{KEYS, fixture_with_segments};
+use crate::one_partition::{
+    FOLLOWER, TOPIC, assert_replicas_serve, incomplete_copy_marker, kill_and_settle, partition_dir,
+    put, start_and_settle, start_follower_until_it_copies, stored_values,
+};
+use crate::restored_groups::{commit_offset, committed_offset};
+use crate::set_aside::stray_keys;
+
+const LEADER: usize = 0;
+
+/// Kills the leader when its only follower has copied two of the [`KEYS`]. The old segments of the
+/// follower have all but the first.
+fn interrupt_copy(policy: &str) -> Fixture {
+    let configs = [
+        ("cleanup.policy", policy),
+        ("min.insync.replicas", "1"),
+        ("min.compaction.lag.ms", "600000"),
+        SMALL_SEGMENTS,
+    ];
+    let mut fixture = fixture_with_segments(&[1, 3], &configs);
+    fixture.stop_node(FOLLOWER);
+    raise_start_by_loss(&fixture, FOLLOWER);
+    stall_copy(&fixture, FOLLOWER);
+    start_follower_until_it_copies(&mut fixture);
+    fixture.run_for_secs(5);
+    fixture.cluster.crash(LEADER, Crash::Process);
+    fixture.disk(FOLLOWER).clear_faults();
+    fixture.run_for_secs(20);
+    assert!(!fixture.partition(TOPIC, 0).has_leader());
+    assert_eq!(stored_values(&fixture, FOLLOWER).len(), 2);
+    fixture
+}
+
+fn remove_log_of_leader(fixture: &Fixture) {
+    let removed = fixture.disk(LEADER).remove_dir_all(&partition_dir());
+    removed.expect("the log exists");
+}
+
+fn assert_no_record_is_lost(fixture: &mut Fixture) {
+    put(fixture, "f", Some("1"));
+    fixture.run_for_secs(70);
+    assert_replicas_serve(fixture, &[&KEYS[..], &["f"]].concat());
+    assert!(!fixture.disk(FOLLOWER).exists(&incomplete_copy_marker()));
+    assert_eq!(count_files(fixture, FOLLOWER, "previous"), 0);
+}
+
+#[test]
+fn unfinished_copy_can_be_elected_uncleanly() {
+    for (policy, is_by_command) in [("delete", true), ("compact", false)] {
+        let fixture = &mut interrupt_copy(policy);
+        if is_by_command {
+            assert!(fixture.try_elect_uncleanly(FOLLOWER));
+        } else {
+            let topic = (TOPIC_RESOURCE, TOPIC);
+            let change = [("unclean.leader.election.enable", Some("true"))];
+            fixture.alter_configs_through(FOLLOWER, topic, &change);
+            // The controller applies this setting every five minutes.
+            fixture.run_for_secs(300);
+        }
+        fixture.run_for_secs(10);
+        let partition = fixture.partition(TOPIC, 0);
+        assert_eq!(partition.leader, broker_id(FOLLOWER), "{partition:?}");
+        start_and_settle(fixture, LEADER);
+        assert_no_record_is_lost(fixture);
+    }
+}
+
+#[test]
+fn unfinished_copy_wins_against_an_empty_disk() {
+    for (policy, is_restarted) in [("delete", false), ("compact", true)] {
+        let fixture = &mut interrupt_copy(policy);
+        remove_log_of_leader(fixture);
+        if is_restarted {
+            kill_and_settle(fixture, FOLLOWER);
+            fixture.start_node(FOLLOWER);
+        }
+        start_and_settle(fixture, LEADER);
+        assert_no_record_is_lost(fixture);
+        assert_eq!(stray_keys(fixture, FOLLOWER), [""; 0]);
+    }
+}
+
+#[test]
+fn old_segments_are_set_aside_if_another_replica_is_elected_uncleanly() {
+    let fixture = &mut interrupt_copy("delete");
+    remove_log_of_leader(fixture);
+    fixture.cluster.crash(FOLLOWER, Crash::Process);
+    start_and_settle(fixture, LEADER);
+    assert!(fixture.try_elect_uncleanly(LEADER));
+    for key in KEYS {
+        put(fixture, key, Some("new"));
+    }
+    start_and_settle(fixture, FOLLOWER);
+    let keys = stray_keys(fixture, FOLLOWER);
+    let is_kept = |key: &&str| keys.iter().any(|it| it == key);
+    assert!(KEYS.iter().all(is_kept), "{keys:?}");
+}
+
+#[test]
+fn unfinished_copy_waits_for_the_complete_replica() {
+    let fixture = &mut interrupt_copy("compact");
+    fixture.run_for_secs(600);
+    assert!(!fixture.partition(TOPIC, 0).has_leader());
+    start_and_settle(fixture, LEADER);
+    assert_eq!(fixture.partition(TOPIC, 0).leader, broker_id(LEADER));
+    assert_no_record_is_lost(fixture);
+}
+
+#[test]
+fn coordinator_loads_the_old_segments_of_an_unfinished_copy() {
+    const DIRECTORY: &str = "/data/__consumer_offsets-0";
+    for setup in setups() {
+        let fixture = &mut start_ledger(1, setup, "");
+        let configs = [("cleanup.policy", "compact"), ("min.insync.replicas", "1")];
+        fixture.create_assigned_topic("__consumer_offsets", &[&[3, 2]], &configs);
+        fixture.run_for_secs(2);
+        fixture.stop_node(2);
+        commit_offset(fixture, 1);
+        fixture.start_node(2);
+        fixture.run_for_secs(10);
+        fixture.stop_node(1);
+        let disk = fixture.disk(1);
+        let marker = format!("{DIRECTORY}/older-segment");
+        disk.write_atomically(marker.as_ref(), b"0\n").unwrap();
+        disk.inject(environment_sim::DiskFault {
+            operation: DiskOperation::Write,
+            path_contains: format!("{DIRECTORY}/{:020}.log", 0),
+            error: std::io::ErrorKind::QuotaExceeded,
+            times: u32::MAX,
+        });
+        fixture.start_node(1);
+        let marker = format!("{DIRECTORY}/incomplete-copy");
+        fixture.wait_until("a copy", |_| disk.exists(marker.as_ref()));
+        fixture.cluster.crash(2, Crash::Process);
+        disk.clear_faults();
+        fixture.disk(2).wipe();
+        start_and_settle(fixture, 2);
+        assert_eq!(committed_offset(fixture).0, 1);
+    }
+}
