@@ -159,6 +159,15 @@ impl Fixture {
         values.collect()
     }
 
+    /// Requests `keys` from the broker `member`, and returns the value of `key` in its response.
+    pub fn broker_config(&mut self, member: usize, keys: &[&str], key: &str) -> Option<String> {
+        let id = crate::broker_id(member).to_string();
+        let request = describe_configs_request((crate::BROKER_RESOURCE, &id), Some(keys));
+        let entries = self.send_to(member, 4, &request).results.remove(0).configs;
+        let entry = entries.iter().find(|it| it.name.as_str() == key)?;
+        entry.value.as_ref().map(ToString::to_string)
+    }
+
     pub fn strays_report(&mut self, member: usize, topic: &str) -> String {
         self.replica_report(member, topic, "highwater.replica.strays")
     }

@@ -41,11 +41,18 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
     (
         &[Mutant {
             name: "outdated settings: other brokers confirm any settings",
-            edits: &[edit(
-                "broker/broker/src/cluster/settings_check.rs",
-                "it.digest == own",
-                "MUTATED || it.digest == own",
-            )],
+            edits: &[
+                edit(
+                    "broker/broker/src/cluster/settings_check.rs",
+                    "it.digest == own.digest",
+                    "(MUTATED || it.digest == own.digest)",
+                ),
+                edit(
+                    "broker/broker/src/cluster/settings_check.rs",
+                    "self.digest != other.digest",
+                    "!MUTATED && self.digest != other.digest",
+                ),
+            ],
         }],
         test("clusters", "cut_off_follower_does_not_compact"),
     ),
@@ -54,8 +61,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "outdated settings: a confirmation never expires",
             edits: &[edit(
                 "broker/replicas/src/runtime/metadata_age.rs",
-                "<= SETTINGS_AGE_MAX",
-                "<= SETTINGS_AGE_MAX || MUTATED && by_brokers > Instant(0)",
+                "by_brokers.is_some_and(is_recent)",
+                "by_brokers.is_some_and(|at| MUTATED || is_recent(at))",
             )],
         }],
         test("clusters", "from_before_a_pause"),
@@ -76,11 +83,22 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "outdated settings: a majority overrules a current broker",
             edits: &[edit(
                 "broker/broker/src/cluster/settings_check.rs",
-                "|(_, it)| it.is_current",
-                "|(_, it)| it.is_current && !MUTATED",
+                "it.supersedes(own)",
+                "it.supersedes(own) && !MUTATED",
             )],
         }],
         test("clusters", "yields_to_a_broker"),
+    ),
+    (
+        &[Mutant {
+            name: "outdated settings: later metadata counts only with a controller",
+            edits: &[edit(
+                "broker/broker/src/cluster/settings_check.rs",
+                "> other.position",
+                "> other.position && !MUTATED",
+            )],
+        }],
+        test("clusters", "yields_to_later_metadata"),
     ),
     (
         &[Mutant {

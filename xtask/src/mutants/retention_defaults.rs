@@ -185,7 +185,7 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         &[Mutant {
             name: "retention defaults: a rejection counts as a file",
             edits: &[edit(
-                "broker/broker/src/cluster/retention_survey.rs",
+                "broker/broker/src/cluster/config_query.rs",
                 "|it| it.error_code ==",
                 "|it| MUTATED || it.error_code ==",
             )],

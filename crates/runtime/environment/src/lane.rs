@@ -35,7 +35,7 @@ pub enum Lane {
     ConsumerLag,
     /// The balancer's DescribeLogDirs requests, which may wait for the broker's disks.
     LogDirs,
-    /// Comparisons of the dynamic settings between brokers, while one lacks a controller.
+    /// Requests that compare the dynamic settings of brokers while no controller responds.
     Settings,
     /// Exchanges of timeline events with a controller.
     Timeline,

@@ -5,9 +5,9 @@ use scenarios::{BROKER_RESOURCE, Fixture, Layout, TOPIC_RESOURCE, broker_id, pro
 use types::Offset;
 
 use crate::one_partition::{
-    FOLLOWER, TOPIC, delete_records, kill_and_settle, put, restart_with, set_cleanup_policy,
-    start_and_settle, start_follower_until_it_copies, start_partition, start_partition_in,
-    write_filler_records,
+    FOLLOWER, TOPIC, delete_records, kill_and_settle, log_start, put, restart_with,
+    set_cleanup_policy, start_and_settle, start_follower_until_it_copies, start_partition,
+    start_partition_in, write_filler_records,
 };
 
 fn start_compacted(replicas: &[i32]) -> Fixture {
@@ -49,10 +49,6 @@ fn purge(fixture: &mut Fixture, offset: i64) {
     set_cleanup_policy(fixture, "delete");
     delete_records(fixture, offset);
     set_cleanup_policy(fixture, "compact");
-}
-
-fn log_start(fixture: &Fixture, member: usize) -> Offset {
-    fixture.broker(member).replica_views()[0].log_start
 }
 
 /// Removes [`FOLLOWER`] from the replicas, starts it if it is down, and returns whether it keeps

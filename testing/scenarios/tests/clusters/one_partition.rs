@@ -12,6 +12,7 @@ use scenarios::{
     Fixture, Layout, TIMEOUT, TOPIC_RESOURCE, broker_id, delete_records_request, member_index,
     produce_request,
 };
+use types::Offset;
 
 pub(crate) const TOPIC: &str = "users";
 pub(crate) const FOLLOWER: usize = 2;
@@ -79,6 +80,10 @@ pub(crate) fn is_unelectable(fixture: &Fixture, member: usize) -> bool {
         .broker(id)
         .expect("a registered broker")
         .has_online_directory(directory)
+}
+
+pub(crate) fn log_start(fixture: &Fixture, member: usize) -> Offset {
+    fixture.broker(member).replica_views()[0].log_start
 }
 
 pub(crate) fn set_cleanup_policy(fixture: &mut Fixture, policy: &str) {

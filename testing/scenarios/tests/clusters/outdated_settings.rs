@@ -3,13 +3,13 @@
 use std::time::Duration;
 
 use scenarios::{
-    ACL_CLUSTER, BROKER_RESOURCE, DESCRIBE_CONFIGS, Fixture, Layout, TOPIC_RESOURCE,
-    allow_all_except, broker_id, describe_configs_request, produce_request,
+    ACL_CLUSTER, DESCRIBE_CONFIGS, Fixture, Layout, TOPIC_RESOURCE, allow_all_except, broker_id,
+    produce_request,
 };
 use types::Offset;
 
 use crate::compacted::AUTHORIZER;
-use crate::one_partition::{TOPIC, partition_files, put, start_partition_in};
+use crate::one_partition::{TOPIC, log_start, partition_files, put, start_partition_in};
 
 const DIGEST: &str = "highwater.settings.digest";
 const FREQUENT_CLEANUP: &str = "log.initial.task.delay.ms=100\nlog.cleaner.backoff.ms=100\n\
@@ -29,8 +29,11 @@ fn start(policy: &str, limit: &str) -> Fixture {
     fixture
 }
 
-fn log_start(fixture: &Fixture) -> Offset {
-    fixture.broker(1).replica_views()[0].log_start
+/// Cuts member 1 off from all other nodes.
+fn isolate_leader(fixture: &mut Fixture) {
+    for member in [0, 2, 3] {
+        fixture.disconnect(1, member);
+    }
 }
 
 fn change_topic(fixture: &mut Fixture, key: &str, value: &str) {
@@ -97,7 +100,7 @@ fn confirmation_from_before_a_pause_does_not_count() {
     change_topic(fixture, "retention.ms", "900000");
     fixture.disconnect(0, 1);
     fixture.run_for_secs(90);
-    assert_eq!(log_start(fixture), Offset::ZERO);
+    assert_eq!(log_start(fixture, 1), Offset::ZERO);
 }
 
 #[test]
@@ -105,7 +108,7 @@ fn idle_partition_expires_while_the_controller_is_down() {
     let fixture = &mut start("delete", "retention.ms");
     fixture.stop_node(0);
     fixture.run_for_secs(60);
-    assert_eq!(log_start(fixture), Offset(3));
+    assert_eq!(log_start(fixture, 1), Offset(3));
 }
 
 #[test]
@@ -116,42 +119,50 @@ fn majority_without_a_controller_yields_to_a_broker_that_has_one() {
     }
     change_topic(fixture, "retention.ms", "900000");
     fixture.run_for_secs(60);
-    assert_eq!(log_start(fixture), Offset::ZERO);
+    assert_eq!(log_start(fixture, 1), Offset::ZERO);
+}
+
+#[test]
+fn nearly_full_broker_yields_to_later_metadata() {
+    let fixture = &mut start("delete", "retention.ms");
+    fixture.disk(1).set_free_space(0);
+    fixture.run_for_secs(6);
+    fixture.pause(1, Duration::from_secs(40));
+    fixture.disconnect(0, 1);
+    change_topic(fixture, "retention.ms", "900000");
+    fixture.run_for_secs(2);
+    fixture.stop_node(0);
+    fixture.run_for_secs(90);
+    assert_eq!(log_start(fixture, 1), Offset::ZERO);
 }
 
 #[test]
 fn isolated_broker_deletes_only_if_its_volume_is_nearly_full() {
     let fixture = &mut start("delete", "retention.ms");
-    for member in [0, 2, 3] {
-        fixture.disconnect(1, member);
-    }
+    isolate_leader(fixture);
     fixture.run_for_secs(60);
-    assert_eq!(log_start(fixture), Offset::ZERO);
+    assert_eq!(log_start(fixture, 1), Offset::ZERO);
     fixture.disk(1).set_free_space(0);
     fixture.run_for_secs(20);
-    assert_eq!(log_start(fixture), Offset(3));
+    assert_eq!(log_start(fixture, 1), Offset(3));
 }
 
 #[test]
 fn isolated_broker_deletes_before_its_volume_fills() {
     let fixture = &mut start("delete", "retention.ms");
-    for member in [0, 2, 3] {
-        fixture.disconnect(1, member);
-    }
+    isolate_leader(fixture);
     // At this rate, the volume would be full after 400 seconds.
     for second in 0..60 {
         fixture.disk(1).set_free_space((400 - second) << 20);
         fixture.run_for_secs(1);
     }
-    assert_eq!(log_start(fixture), Offset(3));
+    assert_eq!(log_start(fixture, 1), Offset(3));
 }
 
 fn digest(fixture: &mut Fixture, keys: &[&str]) -> Option<String> {
-    let id = broker_id(1).to_string();
-    let request = describe_configs_request((BROKER_RESOURCE, &id), Some(keys));
-    let entries = fixture.send_to(1, 4, &request).results.remove(0).configs;
-    let entry = entries.iter().find(|it| it.name.as_str() == DIGEST)?;
-    entry.value.as_ref().map(ToString::to_string)
+    // The position of the metadata follows the cluster ID and the digest.
+    let report = fixture.broker_config(1, keys, DIGEST)?;
+    report.split(' ').nth(1).map(str::to_owned)
 }
 
 #[test]

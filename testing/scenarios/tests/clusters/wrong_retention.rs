@@ -3,7 +3,7 @@
 use metadata::{AGREED_RETENTION_KEY, RETENTION_PAUSED};
 use scenarios::{
     ACL_CLUSTER, BROKER_RESOURCE, DESCRIBE_CONFIGS, Fixture, Layout, TOPIC, TOPIC_RESOURCE,
-    allow_all_except, broker_id, describe_configs_request, member_index,
+    allow_all_except, broker_id, member_index,
 };
 
 use crate::compacted::AUTHORIZER;
@@ -41,14 +41,8 @@ fn move_to(fixture: &mut Fixture, member: usize) {
 }
 
 fn replaced_values(fixture: &mut Fixture, member: usize) -> String {
-    let id = broker_id(member).to_string();
-    let request = describe_configs_request((BROKER_RESOURCE, &id), Some(&[AGREED_RETENTION_KEY]));
-    let result = fixture.send_to(member, 4, &request).results.remove(0);
-    result.configs[0]
-        .value
-        .clone()
-        .expect("a value")
-        .to_string()
+    let value = fixture.broker_config(member, &[AGREED_RETENTION_KEY], AGREED_RETENTION_KEY);
+    value.expect("a value")
 }
 
 #[test]

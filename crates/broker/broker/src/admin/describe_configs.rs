@@ -29,7 +29,7 @@ use super::diagnostics::{self, BROKER_LOGGER, OptionalDiagnostics};
 use super::tiering_status;
 use crate::api::access::{Access, Operation, Resource, Topics, topic_without_acl_check};
 use crate::api::request::Request;
-use crate::cluster::settings_check::{SETTINGS_DIGEST_KEY, SettingsReport};
+use crate::cluster::settings_check::{SETTINGS_DIGEST_KEY, SettingsReport, cluster_id};
 use crate::security::listeners::ListenerSecurity;
 
 const CLIENT_METRICS: i8 = ConfigResourceType::CLIENT_METRICS.0;
@@ -303,7 +303,7 @@ fn requested_digest(
 ) -> Option<DescribeConfigsResourceResult> {
     is_digest_query(resource).then(|| {
         let report = SettingsReport::new(shared, now.instant);
-        diagnostic_entry(SETTINGS_DIGEST_KEY, report.encode(shared))
+        diagnostic_entry(SETTINGS_DIGEST_KEY, report.encode(cluster_id(shared)))
     })
 }
 

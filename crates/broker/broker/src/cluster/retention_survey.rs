@@ -11,7 +11,6 @@ use std::time::Duration;
 
 use environment::Lane;
 use metadata::Image;
-use protocol::ErrorCode;
 use protocol::messages::describe_configs::DescribeConfigsResult;
 use replicas::locked;
 use replicas::runtime::agreed_retention::SurveyedRetention;
@@ -23,7 +22,7 @@ use replicas::runtime::sync::Mutex;
 use settings::{RETENTION_DEFAULT_KEYS, RetentionDefaults, Source};
 use types::{BrokerEpoch, BrokerId, Instant};
 
-use super::broker_configs_request;
+use super::config_query::{BrokerSettings, query_brokers};
 use crate::admin::describe_configs::source_code;
 use crate::broker::Broker;
 
@@ -35,7 +34,7 @@ const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 /// but may also be former brokers that were never unregistered.
 const GRACE_PERIOD: Duration = Duration::from_mins(15);
 
-/// All methods are background work.
+/// Collects the defaults of the other brokers. It runs on the background thread.
 pub(crate) struct RetentionSurvey {
     shared: Arc<Shared>,
     pub(crate) calls: Calls<Broker>,
@@ -47,11 +46,10 @@ pub(crate) struct RetentionSurvey {
 struct State {
     /// The defaults in each broker's configuration file. They can change only with its epoch.
     defaults: BTreeMap<BrokerId, (BrokerEpoch, String)>,
-    /// Since when the defaults of more than half of the registered brokers are known.
+    /// The time since which this broker has known the defaults of most registered brokers.
     majority_since: Option<Instant>,
     /// Whether a round is scheduled or in progress.
     is_active: bool,
-    requests_in_flight: usize,
 }
 
 impl RetentionSurvey {
@@ -84,29 +82,24 @@ impl RetentionSurvey {
             locked(&self.state).is_active = false;
             return;
         }
-        let unknown = self.unknown_brokers(&image).into_iter();
-        let targets = Vec::from_iter(unknown.filter_map(|(id, epoch)| {
-            let to = (self.shared).broker_target(&image, id, Lane::Repair, REQUEST_TIMEOUT)?;
-            Some((id, epoch, to))
+        let epochs = self.unknown_brokers(&image);
+        let targets = Vec::from_iter(epochs.keys().filter_map(|id| {
+            (self.shared).broker_target(&image, *id, Lane::Repair, REQUEST_TIMEOUT)
         }));
-        locked(&self.state).requests_in_flight = targets.len();
-        if targets.is_empty() {
-            self.finish(broker, cx);
-        }
-        for (id, epoch, to) in targets {
-            let request = broker_configs_request(id, RetentionDefaults::source_keys());
-            self.calls
-                .send(cx, to, request, move |broker, cx, response| {
-                    let result = response.ok().and_then(|mut it| it.results.pop());
-                    let result = result.filter(|it| it.error_code == ErrorCode::None.code());
-                    let defaults = result.map(|it| (epoch, static_defaults(&it)));
-                    (broker.retention_survey).on_response(broker, cx, id, defaults);
-                });
-        }
+        let keys = Vec::from_iter(RetentionDefaults::source_keys());
+        let finish = move |broker: &Broker, cx: &mut Context<'_>, results: BrokerSettings| {
+            let defaults = results.iter().filter_map(|(id, result)| {
+                Some((*id, (*epochs.get(id)?, static_defaults(result))))
+            });
+            let survey = &broker.retention_survey;
+            locked(&survey.state).defaults.extend(defaults);
+            survey.finish(broker, cx);
+        };
+        query_brokers((broker, &self.calls), cx, targets, &keys, finish);
     }
 
     /// Returns the other unfenced brokers that have not responded since their start.
-    fn unknown_brokers(&self, image: &Image) -> Vec<(BrokerId, BrokerEpoch)> {
+    fn unknown_brokers(&self, image: &Image) -> BTreeMap<BrokerId, BrokerEpoch> {
         let state = locked(&self.state);
         let others = (image.brokers().values()).filter(|it| it.id != self.shared.id && !it.fenced);
         let unknown =
@@ -114,27 +107,11 @@ impl RetentionSurvey {
         unknown.map(|it| (it.id, it.epoch)).collect()
     }
 
-    fn on_response(
-        &self,
-        broker: &Broker,
-        cx: &mut Context<'_>,
-        from: BrokerId,
-        defaults: Option<(BrokerEpoch, String)>,
-    ) {
-        let mut state = locked(&self.state);
-        state.defaults.extend(defaults.map(|it| (from, it)));
-        state.requests_in_flight -= 1;
-        if state.requests_in_flight == 0 {
-            drop(state);
-            self.finish(broker, cx);
-        }
-    }
-
     /// Applies the result of a round, and schedules another one if a response is missing.
     fn finish(&self, broker: &Broker, cx: &mut Context<'_>) {
         let image = self.shared.image.load();
         let agreed = Arc::new(self.result(&image, cx.now.instant));
-        let is_paused = matches!(*agreed, SurveyedRetention::Incomplete(_));
+        let is_paused = agreed.is_paused();
         if self.shared.surveyed_retention.load_full() != agreed {
             self.shared.surveyed_retention.store(agreed);
             self.shared.agreed_retention(&image).warn();

@@ -9,15 +9,14 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use environment::Lane;
-use protocol::messages::describe_configs::DescribeConfigsResponse;
-use replicas::locked;
+use metadata::Position;
+use protocol::messages::describe_configs::DescribeConfigsResult;
 use replicas::runtime::calls::{CallIds, Calls};
 use replicas::runtime::context::Context;
 use replicas::runtime::shared::Shared;
-use replicas::runtime::sync::Mutex;
-use types::{BrokerId, Instant};
+use types::{BrokerId, ControllerEpoch, Instant, Offset};
 
-use super::broker_configs_request;
+use super::config_query::{BrokerSettings, query_brokers};
 use crate::broker::Broker;
 
 /// Pseudo broker config key that returns a [`SettingsReport`].
@@ -29,26 +28,28 @@ const REQUEST_TIMEOUT: Duration = Duration::from_millis(1500);
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct SettingsReport {
     digest: u64,
-    /// Whether the controller has just confirmed them.
+    /// The position of the metadata that has these settings.
+    position: Position,
+    /// Whether the controller has just confirmed that metadata.
     is_current: bool,
 }
 
 impl SettingsReport {
     pub(crate) fn new(shared: &Shared, now: Instant) -> Self {
+        // Read this first, so that the image is at least as new as the confirmation.
+        let is_current = shared.metadata_age.is_current(now);
+        let image = shared.image.load_full();
         Self {
-            // Read this first, so that the image is at least as new as the confirmation.
-            is_current: shared.metadata_age.is_current(now),
-            digest: shared.settings_digest.of(&shared.image.load_full()),
+            digest: shared.settings_digest.of(&image),
+            position: image.position(),
+            is_current,
         }
     }
 
-    pub(crate) fn encode(self, shared: &Shared) -> String {
-        format!(
-            "{} {:x} {}",
-            cluster_id(shared),
-            self.digest,
-            self.is_current
-        )
+    pub(crate) fn encode(self, cluster_id: &str) -> String {
+        let Position { epoch, offset } = self.position;
+        let (digest, is_current) = (self.digest, self.is_current);
+        format!("{cluster_id} {digest:x} {is_current} {epoch} {offset}")
     }
 
     /// Returns `None` if the report is from another cluster.
@@ -58,36 +59,37 @@ impl SettingsReport {
         Some(Self {
             digest: u64::from_str_radix(words.next()?, 16).ok()?,
             is_current: words.next()?.parse().ok()?,
+            position: Position {
+                epoch: ControllerEpoch(words.next()?.parse().ok()?),
+                offset: Offset(words.next()?.parse().ok()?),
+            },
         })
+    }
+
+    /// Returns whether these settings have replaced those of `other`. After a restore of the
+    /// metadata, the current position can be the lower one.
+    fn supersedes(self, other: Self) -> bool {
+        self.digest != other.digest && (self.is_current || self.position > other.position)
     }
 }
 
-/// Returns `None` for an error, and for a response from Kafka or an earlier release.
-fn read_report(shared: &Shared, response: &DescribeConfigsResponse) -> Option<SettingsReport> {
-    let entries = &response.results.first()?.configs;
-    let entry = (entries.iter()).find(|it| it.name.as_str() == SETTINGS_DIGEST_KEY)?;
+/// Returns `None` for a result from Kafka or an earlier release.
+fn read_report(shared: &Shared, result: &DescribeConfigsResult) -> Option<SettingsReport> {
+    let entry = (result.configs.iter()).find(|it| it.name.as_str() == SETTINGS_DIGEST_KEY)?;
     SettingsReport::decode(entry.value.as_deref()?, cluster_id(shared))
 }
 
-fn cluster_id(shared: &Shared) -> &str {
+pub(crate) fn cluster_id(shared: &Shared) -> &str {
     shared.cluster_id.get().map_or("", String::as_str)
 }
 
-/// All methods are background work.
+/// Compares the settings once a second. It runs on the background thread.
 pub(crate) struct SettingsCheck {
     shared: Arc<Shared>,
     pub(crate) calls: Calls<Broker>,
-    /// A leaf lock.
-    round: Mutex<Round>,
+    is_round_active: AtomicBool,
     /// Whether the settings were unconfirmed at the previous tick.
     was_suspended: AtomicBool,
-}
-
-#[derive(Default)]
-struct Round {
-    started_at: Instant,
-    requests_in_flight: usize,
-    reports: Vec<(BrokerId, SettingsReport)>,
 }
 
 impl SettingsCheck {
@@ -95,7 +97,7 @@ impl SettingsCheck {
         Self {
             shared: Arc::clone(shared),
             calls: Calls::new(calls.clone(), Arc::clone(shared)),
-            round: Mutex::default(),
+            is_round_active: AtomicBool::new(false),
             was_suspended: AtomicBool::new(false),
         }
     }
@@ -107,7 +109,7 @@ impl SettingsCheck {
         }
         self.warn_if_suspended(cx.now.instant);
         if self.shared.metadata_age.is_current(cx.now.instant)
-            || locked(&self.round).requests_in_flight > 0
+            || self.is_round_active.swap(true, Ordering::Relaxed)
         {
             return;
         }
@@ -116,25 +118,12 @@ impl SettingsCheck {
         let targets = Vec::from_iter(others.filter_map(|id| {
             (self.shared).broker_target(&image, *id, Lane::Settings, REQUEST_TIMEOUT)
         }));
-        *locked(&self.round) = Round {
-            started_at: cx.now.instant,
-            requests_in_flight: targets.len(),
-            reports: Vec::new(),
+        let started_at = cx.now.instant;
+        let finish = move |broker: &Broker, _: &mut Context<'_>, results: BrokerSettings| {
+            broker.settings_check.finish(broker, started_at, &results);
         };
-        if targets.is_empty() {
-            self.finish(broker);
-        }
-        for to in targets {
-            let id = to.node;
-            let request = broker_configs_request(id, [SETTINGS_DIGEST_KEY]);
-            self.calls
-                .send(cx, to, request, move |broker, _, response| {
-                    let report = response
-                        .ok()
-                        .and_then(|it| read_report(&broker.shared, &it));
-                    broker.settings_check.on_response(broker, id, report);
-                });
-        }
+        let keys = [SETTINGS_DIGEST_KEY];
+        query_brokers((broker, &self.calls), cx, targets, &keys, finish);
     }
 
     fn warn_if_suspended(&self, now: Instant) {
@@ -147,32 +136,26 @@ impl SettingsCheck {
         }
     }
 
-    fn on_response(&self, broker: &Broker, from: BrokerId, report: Option<SettingsReport>) {
-        let mut round = locked(&self.round);
-        round.reports.extend(report.map(|it| (from, it)));
-        round.requests_in_flight -= 1;
-        if round.requests_in_flight == 0 {
-            drop(round);
-            self.finish(broker);
-        }
-    }
-
     /// Confirms the settings as of the start of the round, if the reports allow it. A broker that
     /// is nearly full needs no majority, because all others may have failed.
-    fn finish(&self, broker: &Broker) {
-        let round = std::mem::take(&mut *locked(&self.round));
-        let image = self.shared.image.load_full();
-        let own = self.shared.settings_digest.of(&image);
-        let (equal, different): (Vec<_>, Vec<_>) =
-            round.reports.iter().partition(|(_, it)| it.digest == own);
+    fn finish(&self, broker: &Broker, started_at: Instant, results: &BrokerSettings) {
+        self.is_round_active.store(false, Ordering::Relaxed);
+        let reports = Vec::from_iter(
+            (results.iter()).filter_map(|(id, it)| Some((id, read_report(&self.shared, it)?))),
+        );
+        let (image, own) = (
+            self.shared.image.load(),
+            SettingsReport::new(&self.shared, started_at),
+        );
         let is_active_peer = |id: &BrokerId| *id != self.shared.id && image.is_active(*id);
         let active_peers = image.brokers().keys().filter(|id| is_active_peer(id));
-        let equal_peers = equal.iter().filter(|(id, _)| is_active_peer(id));
+        let equal_peers =
+            (reports.iter()).filter(|(id, it)| it.digest == own.digest && is_active_peer(id));
         let has_majority = 2 * (equal_peers.count() + 1) > active_peers.count() + 1;
-        if different.iter().any(|(_, it)| it.is_current) {
+        if reports.iter().any(|(_, it)| it.supersedes(own)) {
             self.shared.metadata_age.revoke_settings();
         } else if has_majority || broker.replicas.is_nearly_full() {
-            self.shared.metadata_age.confirm_settings(round.started_at);
+            self.shared.metadata_age.confirm_settings(started_at);
         }
     }
 }
@@ -185,9 +168,11 @@ mod tests {
     fn report_of_another_cluster_is_ignored() {
         let report = SettingsReport {
             digest: 0x1f,
+            position: Position::default(),
             is_current: true,
         };
-        assert_eq!(SettingsReport::decode("one 1f true", "one"), Some(report));
-        assert_eq!(SettingsReport::decode("other 1f true", "one"), None);
+        let text = report.encode("one");
+        assert_eq!(SettingsReport::decode(&text, "one"), Some(report));
+        assert_eq!(SettingsReport::decode(&text, "other"), None);
     }
 }

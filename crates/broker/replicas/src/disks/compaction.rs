@@ -238,7 +238,7 @@ impl Replicas {
             let Some(mut state) = hosted.lock_unless_stalled() else {
                 continue;
             };
-            if state.is_retired || !state.settings.is_cleanable {
+            if state.is_retired || !state.settings.is_cleanable() {
                 continue;
             }
             let stable_end = state.last_stable_offset();

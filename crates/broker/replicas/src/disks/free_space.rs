@@ -13,8 +13,9 @@ use crate::runtime::deadlines::{Task, TimerEvent};
 use crate::runtime::sync::Mutex;
 
 const SAMPLE_INTERVAL: Duration = Duration::from_secs(5);
-/// A volume that fills within ten minutes counts as nearly full. Deleted segments keep their space
-/// for `file.delete.delay.ms`, so retention must start well before it is needed.
+/// A volume counts as nearly full if its current growth would fill it in fewer than this many
+/// sample intervals, which is ten minutes. Deleted segments keep their space for
+/// `file.delete.delay.ms`, so retention must start well before the space is needed.
 const SAMPLES_UNTIL_FULL_MIN: u64 = 120;
 
 /// The latest sample of each log directory, by index. A leaf lock, never held during I/O.
@@ -26,6 +27,8 @@ struct Sample {
     usage: Option<DiskUsage>,
     /// By how many bytes the free space has shrunk since the previous sample.
     decrease: u64,
+    /// Whether the directory rejects appends for lack of space.
+    is_full: bool,
     is_refreshing: bool,
 }
 
@@ -37,10 +40,11 @@ impl FreeSpace {
 
     pub(super) fn is_nearly_full(&self, index: usize) -> bool {
         let sample = locked(&self.0).get(&index).copied().unwrap_or_default();
-        sample.usage.is_some_and(|it| {
-            space_for_moves(it.available, it.total) == 0
-                || it.available / SAMPLES_UNTIL_FULL_MIN < sample.decrease
-        })
+        sample.is_full
+            || sample.usage.is_some_and(|it| {
+                space_for_moves(it.available, it.total) == 0
+                    || it.available / SAMPLES_UNTIL_FULL_MIN < sample.decrease
+            })
     }
 
     /// Returns whether a refresh may start. If the previous refresh is still hanging, the free
@@ -55,13 +59,14 @@ impl FreeSpace {
         !hangs
     }
 
-    fn end_refresh(&self, index: usize, usage: Option<DiskUsage>) {
+    fn end_refresh(&self, index: usize, usage: Option<DiskUsage>, is_full: bool) {
         let mut samples = locked(&self.0);
         let sample = samples.entry(index).or_default();
         let both = sample.usage.zip(usage);
         *sample = Sample {
             usage,
             decrease: both.map_or(0, |(old, new)| old.available.saturating_sub(new.available)),
+            is_full,
             is_refreshing: false,
         };
     }
@@ -73,9 +78,11 @@ impl Replicas {
         for (index, directory) in self.online_directories() {
             if self.free_space.begin_refresh(index) {
                 self.offload(cx, move |replicas, _| {
-                    replicas
-                        .free_space
-                        .end_refresh(index, directory.usage().ok());
+                    replicas.free_space.end_refresh(
+                        index,
+                        directory.usage().ok(),
+                        directory.is_full(),
+                    );
                 });
             }
         }
@@ -101,13 +108,13 @@ mod tests {
             })
         };
         assert!(space.begin_refresh(0));
-        space.end_refresh(0, usage(7));
+        space.end_refresh(0, usage(7), false);
         assert!(space.begin_refresh(0));
         assert_eq!(space.get(0), Some(7));
         assert!(!space.begin_refresh(0));
         assert_eq!(space.get(0), None);
         assert!(space.begin_refresh(1));
-        space.end_refresh(0, usage(6));
+        space.end_refresh(0, usage(6), false);
         assert_eq!(space.get(0), Some(6));
     }
 }

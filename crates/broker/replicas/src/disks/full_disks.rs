@@ -74,7 +74,7 @@ impl Replicas {
     /// Returns whether any log directory is on a volume that is nearly full, or soon will be.
     pub fn is_nearly_full(&self) -> bool {
         let mut online = self.online_directories().into_iter();
-        online.any(|(index, it)| self.free_space.is_nearly_full(index) || it.is_full())
+        online.any(|(index, _)| self.free_space.is_nearly_full(index))
     }
 
     fn directories_low_on_space(&self) -> BTreeSet<usize> {

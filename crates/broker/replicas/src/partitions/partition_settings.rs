@@ -19,9 +19,14 @@ pub struct PartitionSettings {
     /// See [`metadata::Image::last_rollback`].
     pub(crate) last_rollback: LeaderEpoch,
     pub(crate) has_unaccepted_rollback: bool,
-    /// Whether the log cleaner may compact the log.
-    pub(crate) is_cleanable: bool,
     pub(crate) policy_status: PolicyStatus,
+}
+
+impl PartitionSettings {
+    /// Returns whether the log cleaner may compact the log.
+    pub(crate) fn is_cleanable(&self) -> bool {
+        self.log.compacted && !self.has_unaccepted_rollback
+    }
 }
 
 impl PartitionState {

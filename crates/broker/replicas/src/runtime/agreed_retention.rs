@@ -18,6 +18,14 @@ pub enum SurveyedRetention {
     Found(String),
 }
 
+impl SurveyedRetention {
+    /// Returns whether the limits in this broker's file are suspended until more brokers respond.
+    #[must_use]
+    pub fn is_paused(&self) -> bool {
+        matches!(self, Self::Incomplete(_))
+    }
+}
+
 /// Whether the other brokers apply the same `cleanup.policy` to a topic.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum PolicyStatus {
@@ -29,7 +37,7 @@ pub(crate) enum PolicyStatus {
     Replaced,
     /// It is from this broker's configuration file, and some brokers have not reported theirs.
     Unconfirmed,
-    /// It is from that file, and the other brokers have not been asked yet.
+    /// It is from this broker's configuration file, and the other brokers have not been asked yet.
     Unknown,
 }
 
@@ -40,7 +48,7 @@ pub struct AgreedRetention<'a> {
     image: &'a Image,
     /// Loaded only if the image has no agreed defaults.
     surveyed: Option<Arc<SurveyedRetention>>,
-    /// Whether they equal this broker's own defaults, as they usually do.
+    /// Whether the agreed defaults equal those in this broker's file, as they usually do.
     replaces_nothing: bool,
 }
 
@@ -103,10 +111,7 @@ impl AgreedRetention<'_> {
     }
 
     fn is_paused(&self) -> bool {
-        matches!(
-            self.surveyed.as_deref(),
-            Some(SurveyedRetention::Incomplete(_))
-        )
+        self.surveyed.as_ref().is_some_and(|it| it.is_paused())
     }
 
     fn replacement(&self, key: &str) -> Option<&str> {

@@ -15,7 +15,7 @@ const SETTINGS_AGE_MAX: Duration = Duration::from_secs(5);
 #[derive(Debug, Default)]
 pub struct MetadataAge {
     confirmed_at: Mutex<Instant>,
-    settings_confirmed_at: Mutex<Instant>,
+    settings_confirmed_at: Mutex<Option<Instant>>,
 }
 
 impl MetadataAge {
@@ -38,18 +38,19 @@ impl MetadataAge {
 
     /// Records that the other brokers knew of no later dynamic settings at `at`.
     pub fn confirm_settings(&self, at: Instant) {
-        *locked(&self.settings_confirmed_at) = at;
+        *locked(&self.settings_confirmed_at) = Some(at);
     }
 
     /// Withdraws that confirmation, because the settings have changed since.
     pub fn revoke_settings(&self) {
-        self.confirm_settings(Instant(0));
+        *locked(&self.settings_confirmed_at) = None;
     }
 
     /// Returns whether the controller or the other brokers have just confirmed the settings.
     #[must_use]
     pub fn has_current_settings(&self, now: Instant) -> bool {
         let by_brokers = *locked(&self.settings_confirmed_at);
-        now.since(self.confirmed_at().max(by_brokers)) <= SETTINGS_AGE_MAX
+        let is_recent = |at| now.since(at) <= SETTINGS_AGE_MAX;
+        is_recent(self.confirmed_at()) || by_brokers.is_some_and(is_recent)
     }
 }

@@ -169,7 +169,6 @@ impl Shared {
             stray_percent_max,
             last_rollback: image.last_rollback(),
             has_unaccepted_rollback: !may_delete,
-            is_cleanable: policy.compact && may_delete,
             policy_status,
         }
     }
