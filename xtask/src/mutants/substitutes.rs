@@ -196,8 +196,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             )],
         }],
         Finder::Test {
-            target: "clusters",
-            name: "without_hidden_files_wait",
+            target: "logs",
+            name: "does_not_apply_to_replaced_files",
         },
     ),
     (

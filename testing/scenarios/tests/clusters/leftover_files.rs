@@ -152,17 +152,13 @@ fn old_duplicate_that_was_written_stays_in_use() {
 fn log_that_moves_to_retired_directory_ignores_its_checkpoints() {
     for directories in ["/data,/b", "/data,/c", "/data"] {
         let fixture = &mut start_sole_replica();
-        restart_with(fixture, "/b,/c", |it| move_log(it, 1, "/data", "/b"));
-        write(fixture, 1);
-        // As if the directory had held an earlier topic with this name.
-        let (path, entry) = (
-            "/data/log-start-offset-checkpoint",
-            format!("0\n1\n{TOPIC} 0 1\n"),
-        );
-        fixture
-            .disk(1)
-            .write_atomically(path.as_ref(), entry.as_bytes())
-            .unwrap();
+        // The checkpoints of the retired directory describe a longer log of an earlier topic.
+        (1..5).for_each(|number| write(fixture, number));
+        restart_with(fixture, "/b", |it| move_log(it, 1, "/data", "/b"));
+        fixture.delete_topic(TOPIC);
+        fixture.create_assigned_topic(TOPIC, &[&[2]], &[("min.insync.replicas", "1")]);
+        fixture.run_for_secs(70);
+        (0..2).for_each(|number| write(fixture, number));
         restart_with(fixture, directories, |it| move_log(it, 1, "/b", "/data"));
         assert_eq!(read_all(fixture, 1), [0, 1], "{directories}");
         assert_eq!(

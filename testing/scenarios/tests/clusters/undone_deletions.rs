@@ -234,6 +234,8 @@ fn log_is_set_aside_if_restore_repeats_its_deletion() {
     restore(fixture, &[old]);
     recover(fixture);
     write(fixture, 1);
+    // Otherwise the report of the rollback would cancel a deletion in time.
+    (fixture.cluster).configure(1, "log.segment.delete.delay.ms=0\n");
     restore(fixture, &[current]);
     fixture.start_nodes();
     fixture.run_for_secs(100);

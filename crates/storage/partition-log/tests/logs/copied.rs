@@ -22,6 +22,15 @@ fn remove_top_level_files(fixture: &Fixture, is_removed: impl Fn(&str) -> bool) 
     }
 }
 
+/// Leaves the other checkpoints in place, which shows that the recovery points were deleted.
+fn remove_recovery_points_only(fixture: &Fixture) {
+    remove_top_level_files(fixture, |it| it == RECOVERY_POINTS);
+    for name in ["replication", "log-start"] {
+        let path = log_path().with_file_name(format!("{name}-offset-checkpoint"));
+        fixture.disk.write_atomically(&path, b"").unwrap();
+    }
+}
+
 fn corrupt_first_batch(fixture: &Fixture) {
     let path = segment_path(0, "log");
     let mut content = fixture.disk.content(&path);
@@ -243,10 +252,7 @@ fn corrupt_batch_truncates_nothing_after_kill_and_deletion_of_checkpoints() {
 #[test]
 fn discarded_records_do_not_expire_after_recovery_points_were_deleted() {
     let fixture = crashed_log_with_hole();
-    for name in ["replication", "log-start"] {
-        let path = log_path().with_file_name(format!("{name}-offset-checkpoint"));
-        fixture.disk.write_atomically(&path, b"").unwrap();
-    }
+    remove_recovery_points_only(&fixture);
     assert_recovery_sets_aside(&fixture, Offset::ZERO, Offset(6));
     assert!(
         fixture
@@ -257,8 +263,9 @@ fn discarded_records_do_not_expire_after_recovery_points_were_deleted() {
     );
 }
 
-#[test]
-fn epoch_of_earlier_release_survives_starts_without_registration() {
+/// Returns a directory that has recorded broker epoch 3, and in which an earlier release has then
+/// crashed with epoch 5.
+fn crashed_after_downgrade() -> Fixture {
     let mut fixture = flushed_log(3);
     let before_downgrade = partition_log::LastRun {
         id: partition_log::RunId {
@@ -279,6 +286,20 @@ fn epoch_of_earlier_release_survives_starts_without_registration() {
         format!("{ROOT}/.highwater-running").as_ref(),
         marker.to_vec(),
     );
+    fixture
+}
+
+#[test]
+fn epoch_of_earlier_release_does_not_apply_to_replaced_files() {
+    let fixture = crashed_after_downgrade();
+    remove_recovery_points_only(&fixture);
+    let last_run = fixture.open_directory().last_run();
+    assert_eq!(last_run.unwrap().broker_epoch, BrokerEpoch(3));
+}
+
+#[test]
+fn epoch_of_earlier_release_survives_starts_without_registration() {
+    let fixture = crashed_after_downgrade();
     for _ in 0..2 {
         assert_eq!(
             fixture.open_directory().last_run().unwrap().broker_epoch,

@@ -459,7 +459,12 @@ fn roll_keeps_a_segment_that_was_put_back() {
     fixture.append(0, &[&large]);
     let returned = batch(1, &["a"], 0).bytes().to_vec();
     fixture.disk.set_content(&path, returned.clone());
-    let error = fixture.try_append(0, &["b"]).unwrap_err();
+    // Unlike a leader, a follower does not check the length of the file before it writes.
+    let mut leader = Fixture::new(small_config());
+    leader.append(0, &[&large]);
+    leader.append(0, &["b"]);
+    let (batches, now) = (read_batches(&mut leader, Offset(1), Offset(2)), fixture.now);
+    let error = fixture.log().append_as_follower(&batches, now).unwrap_err();
     assert!(
         matches!(error, partition_log::LogError::Frozen(_)),
         "{error}"

@@ -32,10 +32,11 @@ pub(super) fn violations(
     let restored_at_ms = context.restored_at_ms.get().copied().unwrap_or(i64::MIN);
     let explained = losses::explained_by_restore(cluster, restored_at_ms)?;
     let is_explained = |event: &Event| {
-        (event.changes.iter()).all(|change| {
-            let mut names = (change.partitions.iter()).map(|it| format!("{}-{it}", change.topic));
-            names.all(|name| explained.contains(&(event.at_ms, name)))
-        })
+        let names = event.changes.iter().flat_map(|change| {
+            (change.partitions.iter()).map(|it| format!("{}-{it}", change.topic))
+        });
+        let losses = Vec::from_iter(names.map(|name| (event.at_ms, name)));
+        !losses.is_empty() && losses.iter().all(|it| explained.contains(it))
     };
     let mut client = Client::new(context, None);
     let mut violations = Vec::new();

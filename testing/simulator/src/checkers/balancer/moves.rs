@@ -45,8 +45,9 @@ impl Transition<'_> {
         (!self.before.is_reassigning() || !self.targets().is_empty()) && !self.is_recall()
     }
 
-    /// Returns whether the controller has only added removed logs to an election. They join as
-    /// replicas that are being removed, so nothing is copied to them.
+    /// Returns whether the change is a recall: after a restore, the controller adds the brokers
+    /// that have kept a former log of the partition to its election. They join as replicas that are
+    /// being removed, so nothing is copied to them.
     fn is_recall(&self) -> bool {
         !(self.before.has_leader() && self.after.has_leader())
             && !self.targets().is_empty()
