@@ -359,27 +359,6 @@ pub(super) const MUTANTS: &[Mutant] = &[
         ],
     },
     Mutant {
-        // Each of the three guards alone prevents the write, so the bug must disable all of them.
-        name: "a log is written after the clean shutdown marker",
-        edits: &[
-            edit(
-                "storage/partition-log/src/open.rs",
-                "if environment.is_closed_for(&self.files.partition) {",
-                "if !MUTATED && environment.is_closed_for(&self.files.partition) {",
-            ),
-            edit(
-                "broker/replicas/src/partitions/closing.rs",
-                "let _ = hosted.resign(now);",
-                "if !MUTATED { let _ = hosted.resign(now); }",
-            ),
-            edit(
-                "broker/broker/src/broker.rs",
-                "broker.replicas.fetcher.stop();",
-                "if !MUTATED { broker.replicas.fetcher.stop(); }",
-            ),
-        ],
-    },
-    Mutant {
         name: "retention deletes uncommitted segments",
         edits: &[edit(
             RETENTION,

@@ -51,6 +51,8 @@ fn group_follows_returning_logs_that_match_their_checkpoints() {
     commit_offset(fixture, 1);
     exchange_logs(fixture, "/wrong", Some("/right"));
     assert_eq!(committed_offset(fixture).0, 0);
+    let reports = MEMBERS.map(|it| fixture.strays_report(it, TOPIC)).concat();
+    assert!(reports.contains("an older copy"), "{reports}");
 }
 
 #[test]

@@ -160,6 +160,7 @@ fn log_that_moves_to_retired_directory_ignores_its_checkpoints() {
         fixture.run_for_secs(70);
         (0..2).for_each(|number| write(fixture, number));
         restart_with(fixture, directories, |it| move_log(it, 1, "/b", "/data"));
+        assert_eq!(fixture.fetch(TOPIC, 0).high_watermark, 2, "{directories}");
         assert_eq!(read_all(fixture, 1), [0, 1], "{directories}");
         assert_eq!(
             fixture.strays_report(1, TOPIC).is_empty(),

@@ -56,24 +56,31 @@ fn commit_while_partition_waits_is_limited_too() {
 
 #[test]
 fn rewind_is_requested_again_after_crash() {
-    for delay in (0..20).map(|step| Duration::from_micros(step * step * 100)) {
-        let fixture = &mut start_with_group(1, setups().next().unwrap());
-        fixture.stop_node(2);
-        let disk = fixture.disk(2);
-        disk.remove_dir_all(format!("/data/{TOPIC}-0").as_ref())
-            .unwrap();
-        fixture.start_node(2);
-        let is_stored = |_: &mut Fixture| disk.exists("/data/highwater-substitutes".as_ref());
-        let (interval, timeout) = (Duration::from_micros(20), Duration::from_secs(30));
-        assert!(fixture.poll(interval, timeout, is_stored).is_some());
-        let list = disk.read("/data/highwater-substitutes".as_ref()).unwrap();
-        assert!(list.starts_with(b"pending"));
-        fixture.run_for(delay);
-        fixture.cluster.crash(2, Crash::Process);
-        recover(fixture);
-        let rewind = fixture.partition(TOPIC, 0).last_rewind;
-        assert!(rewind.epoch.0 > 0, "{delay:?}");
-    }
+    let fixture = &mut start_with_group(1, setups().next().unwrap());
+    fixture.stop_node(2);
+    let disk = fixture.disk(2);
+    disk.remove_dir_all(format!("/data/{TOPIC}-0").as_ref())
+        .unwrap();
+    fixture.start_node(2);
+    let is_stored = |_: &mut Fixture| disk.exists("/data/highwater-substitutes".as_ref());
+    assert!(
+        fixture
+            .poll(
+                Duration::from_micros(20),
+                Duration::from_secs(30),
+                is_stored
+            )
+            .is_some()
+    );
+    let list = disk.read("/data/highwater-substitutes".as_ref()).unwrap();
+    assert!(list.starts_with(b"pending"));
+    // The broker applies the metadata, but its request does not arrive.
+    fixture.disconnect_one_way(2, 0);
+    fixture.run_for_secs(1);
+    fixture.cluster.crash(2, Crash::Process);
+    fixture.heal();
+    recover(fixture);
+    assert!(fixture.partition(TOPIC, 0).last_rewind.epoch.0 > 0);
 }
 
 #[test]
