@@ -14,61 +14,105 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
                 "&& !is_trusted_copy && !(MUTATED && self.log.is_incomplete())",
             )],
         }],
-        test("clusters", "can_be_elected_uncleanly"),
+        test("clusters", "leads_with_its_own_records"),
     ),
     (
         &[Mutant {
-            name: "abandoned copies: the old segments are not reported",
+            name: "abandoned copies: the old log does not return",
             edits: &[edit(
                 "broker/replicas/src/partitions/abandoned_copy.rs",
-                "if !self.log.is_incomplete()",
-                "if MUTATED || !self.log.is_incomplete()",
-            )],
-        }],
-        test("clusters", "coordinator_loads_the_old"),
-    ),
-    (
-        &[Mutant {
-            name: "abandoned copies: the old segments are not appended",
-            edits: &[edit(
-                "broker/replicas/src/partitions/abandoned_copy.rs",
-                "= !self.can_use_old_segments()",
-                "= MUTATED || !self.can_use_old_segments()",
+                "if partition.has_other_leader",
+                "if MUTATED || partition.has_other_leader",
             )],
         }],
         test("clusters", "wins_against_an_empty_disk"),
     ),
     (
         &[Mutant {
-            name: "abandoned copies: a coordinator loads before the log is complete",
+            name: "abandoned copies: the old log is deleted segment by segment",
             edits: &[edit(
-                "broker/broker/src/coordinator/loading.rs",
-                "if state.replica.leader().is_none()",
-                "if state.replica.leader().is_none() && !MUTATED",
+                "broker/replicas/src/partitions/log_copy.rs",
+                "if self.log.previous_log_bytes().is_some() &&",
+                "if !MUTATED && self.log.previous_log_bytes().is_some() &&",
             )],
         }],
-        test("clusters", "coordinator_loads_the_old"),
+        test("clusters", "wins_against_an_empty_disk"),
     ),
     (
         &[Mutant {
-            name: "abandoned copies: reads skip lost records",
+            name: "abandoned copies: the old log fills the volume",
             edits: &[edit(
-                "storage/partition-log/src/abandoned_copy.rs",
-                "if self.log_end < header.base_offset",
-                "if !MUTATED && self.log_end < header.base_offset",
+                "broker/replicas/src/partitions/log_copy.rs",
+                ">= spare_bytes",
+                ">= spare_bytes && !MUTATED",
             )],
         }],
-        test("logs", "old_records_that_it_lacks"),
+        test("clusters", "leads_with_its_own_records"),
     ),
     (
         &[Mutant {
-            name: "abandoned copies: any epoch is appended",
+            name: "abandoned copies: the leadership blocks stay",
             edits: &[edit(
-                "storage/partition-log/src/abandoned_copy.rs",
-                "= batch.is_old_format()",
-                "= MUTATED || batch.is_old_format()",
+                "broker/replicas/src/partitions/abandoned_copy.rs",
+                ".extend(self.partitions.get(key.0, key.1))",
+                ".extend(self.partitions.get(key.0, key.1).filter(|_| !MUTATED))",
             )],
         }],
-        test("logs", "from_an_invalid_epoch"),
+        test("clusters", "copied_records_that_the_old_log"),
+    ),
+    (
+        &[Mutant {
+            name: "abandoned copies: the copied records are deleted",
+            edits: &[edit(
+                "storage/partition-log/src/previous_log.rs",
+                "match copied.is_empty()",
+                "match copied.is_empty() || MUTATED",
+            )],
+        }],
+        test("clusters", "copied_records_that_the_old_log"),
+    ),
+    (
+        &[Mutant {
+            name: "abandoned copies: an old log without all files returns",
+            edits: &[edit(
+                "storage/partition-log/src/previous_log.rs",
+                "if !is_whole",
+                "if !is_whole && !MUTATED",
+            )],
+        }],
+        test("logs", "a_file_of_the_old_log_is_missing"),
+    ),
+    (
+        &[Mutant {
+            name: "abandoned copies: deleted records return",
+            edits: &[edit(
+                "storage/partition-log/src/previous_log.rs",
+                "Some(saved.start)",
+                "Some(saved.start).filter(|_| !MUTATED)",
+            )],
+        }],
+        test("logs", "old_log_returns_unchanged"),
+    ),
+    (
+        &[Mutant {
+            name: "abandoned copies: the only copy of records expires",
+            edits: &[edit(
+                "broker/replicas/src/partitions/last_resort.rs",
+                "if state.is_last_resort_leader &&",
+                "if !MUTATED && state.is_last_resort_leader &&",
+            )],
+        }],
+        test("clusters", "copied_records_that_the_old_log"),
+    ),
+    (
+        &[Mutant {
+            name: "abandoned copies: a tiered log loses its local records",
+            edits: &[edit(
+                "storage/partition-log/src/previous_segments.rs",
+                "self.save_previous_log()?;",
+                "if !MUTATED { self.save_previous_log()?; }",
+            )],
+        }],
+        test("effects", "elected_during_its_copy"),
     ),
 ];

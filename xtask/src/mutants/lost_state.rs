@@ -595,15 +595,4 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "right_segment_of_the_same_size",
         },
     ),
-    (
-        &[Mutant {
-            name: "lost state: a log is written after the clean shutdown marker",
-            edits: &[edit(
-                "storage/partition-log/src/open.rs",
-                "if environment.is_closed_for(&self.files.partition) {",
-                "if !MUTATED && environment.is_closed_for(&self.files.partition) {",
-            )],
-        }],
-        test("logs", "append_after_clean_shutdown"),
-    ),
 ];

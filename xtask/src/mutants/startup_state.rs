@@ -453,4 +453,18 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "index_cannot_be_opened",
         },
     ),
+    (
+        &[Mutant {
+            name: "startup: a log is written after the clean shutdown marker",
+            edits: &[edit(
+                "storage/partition-log/src/open.rs",
+                "if environment.is_closed_for(&self.files.partition) {",
+                "if !MUTATED && environment.is_closed_for(&self.files.partition) {",
+            )],
+        }],
+        Finder::Test {
+            target: "logs",
+            name: "append_after_clean_shutdown",
+        },
+    ),
 ];

@@ -73,6 +73,7 @@ impl PartitionLog {
     /// Records that the log has all committed records again.
     pub fn finish_copy(&mut self) -> Result<(), LogError> {
         self.clear_older_segment()?;
+        self.discard_previous_log()?;
         self.files.remove(INCOMPLETE_MARKER)?;
         self.is_incomplete = false;
         Ok(())

@@ -19,7 +19,6 @@
 //! - Records are written first. Indexes, leader epochs, producer state and checkpoints are derived
 //!   from the log, and losing them never removes a record.
 
-mod abandoned_copy;
 mod active_marker;
 mod append;
 mod batch_crc;
@@ -61,6 +60,7 @@ mod moving;
 mod names;
 mod open;
 mod owner_marker;
+mod previous_log;
 mod previous_segments;
 mod read;
 mod readable_batches;
@@ -89,7 +89,6 @@ mod truncation;
 mod undeletion;
 mod unread;
 
-pub use abandoned_copy::PreviousCursor;
 pub use append::{AppendInfo, LeaderBatch};
 pub use cluster_clock::ClusterClock;
 pub use compaction::{CleanableRange, Cleaning, CleaningOptions, CleaningProgress, CleaningStats};

@@ -165,6 +165,8 @@ pub struct PartitionLog {
     /// Base offsets, in ascending order, of the old segments that are kept while the log is copied
     /// again.
     pub(crate) previous_segments: Vec<Offset>,
+    /// Their total size, if the other files of the old log are kept too.
+    pub(crate) previous_log_bytes: Option<u64>,
     pub(crate) lost_files: LostFiles,
     pub(crate) own_copy: Option<CopyIdentity>,
     pub(crate) active_marker: Option<ActiveMarker>,
@@ -474,6 +476,7 @@ impl PartitionLog {
             next_delete_horizon: Some(Timestamp(0)),
             is_incomplete: false,
             previous_segments: Vec::new(),
+            previous_log_bytes: None,
             lost_files: LostFiles::None,
             own_copy: None,
             active_marker: None,

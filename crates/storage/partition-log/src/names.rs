@@ -54,7 +54,7 @@ pub(crate) const DELETED_SUFFIX: &str = ".deleted";
 pub(crate) const CLEANED_SUFFIX: &str = ".cleaned";
 /// Suffix of a compacted file that is about to replace the old segments.
 pub(crate) const SWAP_SUFFIX: &str = ".swap";
-/// Suffix of a segment that is kept while its log is copied again. Kafka ignores it.
+/// Suffix of a segment's file that is kept while its log is copied again. Kafka ignores it.
 pub(crate) const PREVIOUS_SUFFIX: &str = ".previous";
 /// Suffix of a file that is written and then renamed over the original.
 pub(crate) const TEMPORARY_SUFFIX: &str = ".tmp";
@@ -96,6 +96,37 @@ pub(crate) const REMOTE_SEGMENTS_FILE: &str = "remote-segments";
 pub(crate) const LOST_FILES_MARKER: &str = "lost-files";
 /// Exists beside that marker while a compacted segment may have keys that were deleted.
 pub(crate) const OLDER_SEGMENT_MARKER: &str = "older-segment";
+/// Describes the log from before an unfinished copy. Kafka ignores it.
+pub(crate) const PREVIOUS_LOG_FILE: &str = "previous-log";
+/// The name of that file while the old log replaces the copy.
+pub(crate) const RESTORING_LOG_FILE: &str = "restoring-log";
+
+/// Returns whether a file has the records of a log or describes them, unlike one that identifies
+/// the directory or awaits its removal.
+pub(crate) fn describes_records(name: &str) -> bool {
+    const FILES: [&str; 13] = [
+        LEADER_EPOCHS_FILE,
+        CORRUPT_RANGES_FILE,
+        SKIPPED_GAPS_FILE,
+        SEGMENT_LIST_FILE,
+        INTACT_LIST_FILE,
+        GAP_LIST_FILE,
+        START_ADVANCED_MARKER,
+        FORMER_COMPACTION_MARKER,
+        COMPARISON_FILE,
+        REMOTE_RECORDS_MARKER,
+        REMOTE_SEGMENTS_FILE,
+        LOST_FILES_MARKER,
+        OLDER_SEGMENT_MARKER,
+    ];
+    let is_marker = name.ends_with(".start")
+        || ["active.", "compacted.", "purged."]
+            .iter()
+            .any(|it| name.starts_with(it));
+    FILES.contains(&name)
+        || parse_file_name(name).is_some()
+        || is_marker && !name.contains(['/', ' ', '\n'])
+}
 
 pub(crate) fn file_name(base: Offset, kind: FileKind) -> String {
     format!("{:020}.{}", base.0, kind.suffix())

@@ -17,7 +17,7 @@ use crate::listing::DirectoryListing;
 use crate::log::{AppendState, PartitionLog};
 use crate::names::{
     CHANGED_FILES_MARKER, CORRUPT_RANGES_FILE, FileKind, LOST_FILES_MARKER, NEEDS_RECOVERY_MARKER,
-    SKIPPED_GAPS_FILE, file_name, parse_file_name,
+    RESTORING_LOG_FILE, SKIPPED_GAPS_FILE, file_name, parse_file_name,
 };
 use crate::recovery::Recovery;
 use crate::scan::HeaderScan;
@@ -48,7 +48,7 @@ impl PartitionLog {
         let _ = environment.clock().read(now);
         let files = LogFiles::new(environment, partition.clone());
         let mut log = Self::without_directory(files, config, expected.topic_id);
-        let listing = log.clean_up_and_list()?;
+        let (listing, restart) = log.list_after_restore(restart)?;
         let entries = listing.as_ref().map_or(&[][..], |it| &it.entries);
         let foreign_owner = log.set_aside_if_foreign(entries, expected, now)?;
         // The creation of a directory may have been interrupted.
@@ -117,6 +117,21 @@ impl PartitionLog {
         Ok((log, recovery))
     }
 
+    /// Lists the directory, after completing a return to the [previous log](crate::previous_log).
+    /// Also returns the kind of restart that applies to the resulting log.
+    fn list_after_restore(
+        &self,
+        restart: Restart,
+    ) -> Result<(Option<DirectoryListing>, Restart), LogError> {
+        match self.clean_up_and_list()? {
+            Some(listing) if listing.has(RESTORING_LOG_FILE) => {
+                self.restore_previous_log()?;
+                Ok((self.clean_up_and_list()?, Restart::Unclean))
+            }
+            listing => Ok((listing, restart)),
+        }
+    }
+
     /// Returns whether a log that cannot be opened may have segments of another one. This needs no
     /// disk space.
     pub(crate) fn has_foreign_files(&mut self, now: Now) -> Result<bool, LogError> {
@@ -152,6 +167,10 @@ impl PartitionLog {
             if listing.has(marker) {
                 self.files.remove(marker)?;
             }
+        }
+        if !self.is_incomplete {
+            // An earlier release may have finished the copy.
+            self.discard_previous_log()?;
         }
         if has_lost_indexes {
             self.try_rebuild_indexes()?;

@@ -1,27 +1,29 @@
 //! Keeps a replica's old segments ("previous segments") while it copies its log from the leader
-//! again. Each is deleted once the new copy has passed its end.
+//! again. Each can be deleted once the new copy has passed its end.
 //!
 //! They are kept because the leader's log may contain undetected corruption. If the copy stops at
-//! such corruption, the leader repairs its log from these segments. If the leader is lost, they
-//! [complete the log](crate::abandoned_copy). The last one is empty and marks where the old log
-//! ended.
+//! such corruption, the leader repairs its log from these segments. While all of them exist, the
+//! replica can also [return to the old log](crate::previous_log). The last one is empty and marks
+//! where the old log ended.
 
+use std::collections::BTreeMap;
 use std::io::ErrorKind;
-use std::path::{Path, PathBuf};
+use std::ops::Range;
+use std::path::PathBuf;
 use std::sync::Arc;
 
 use codec::{Piece, Records};
-use environment::{Entry, File, OpenMode};
+use environment::{Entry, OpenMode};
 use types::{Now, Offset};
 
 use crate::directory::strays::{StrayTail, TailCause};
 use crate::error::{IoContext as _, LogError};
 use crate::files::allow_missing;
 use crate::log::PartitionLog;
-use crate::names::{DELETED_SUFFIX, FileKind, PREVIOUS_SUFFIX, file_name, parse_file_name};
+use crate::names::{
+    DELETED_SUFFIX, FileKind, PREVIOUS_LOG_FILE, PREVIOUS_SUFFIX, file_name, parse_file_name,
+};
 use crate::scan::{BatchScan, HeaderScan};
-
-type SizedFile = (Arc<dyn File>, u64);
 
 fn log_name(base: Offset, suffix: &str) -> String {
     file_name(base, FileKind::Log) + suffix
@@ -29,12 +31,14 @@ fn log_name(base: Offset, suffix: &str) -> String {
 
 impl PartitionLog {
     pub(crate) fn load_previous_segments(&mut self, entries: &[Entry]) {
-        let names = entries
-            .iter()
-            .filter_map(|it| it.name.strip_suffix(PREVIOUS_SUFFIX));
-        let bases = names.filter_map(parse_file_name).map(|(base, _)| base);
-        self.previous_segments = bases.collect();
-        self.previous_segments.sort_unstable();
+        let segments = entries.iter().filter_map(|it| {
+            let (base, kind) = parse_file_name(it.name.strip_suffix(PREVIOUS_SUFFIX)?)?;
+            (kind == FileKind::Log).then_some((base, it.len))
+        });
+        let sizes = BTreeMap::from_iter(segments);
+        let is_saved = entries.iter().any(|it| it.name == PREVIOUS_LOG_FILE);
+        self.previous_log_bytes = is_saved.then(|| sizes.values().sum());
+        self.previous_segments = sizes.into_keys().collect();
     }
 
     #[must_use]
@@ -48,11 +52,19 @@ impl PartitionLog {
         self.previous_segments.first().copied()
     }
 
+    /// Returns the end offset of the old log.
+    #[must_use]
+    pub fn previous_end(&self) -> Option<Offset> {
+        self.previous_segments.last().copied()
+    }
+
     /// Returns the offset below which current segments must be kept as previous segments. If an
     /// unfinished copy is restarted, the existing previous segments already cover the higher
     /// offsets.
     pub(crate) fn begin_keeping_segments(&mut self) -> Result<Offset, LogError> {
         if self.previous_segments.is_empty() && self.size_bytes() > 0 {
+            self.protect_segments(0..self.segments.len())?;
+            self.save_previous_log()?;
             let path = self.files.path(&log_name(self.log_end, PREVIOUS_SUFFIX));
             let created = self.files.disk().open(&path, OpenMode::Create);
             created.context(|| format!("creating {}", path.display()))?;
@@ -81,7 +93,13 @@ impl PartitionLog {
         while let Some(&base) = self.previous_segments.first()
             && *self.previous_segments.get(1).unwrap_or(&base) <= offset
         {
-            self.rename_first_previous(&self.files.path(&log_name(base, DELETED_SUFFIX)))?;
+            self.discard_previous_log()?;
+            let [from, to] = [PREVIOUS_SUFFIX, DELETED_SUFFIX].map(|it| log_name(base, it));
+            match self.files.rename(&from, &to) {
+                Err(error) if error.is_missing_file() => {}
+                renamed => renamed?,
+            }
+            self.previous_segments.remove(0);
             self.schedule_segment_removal(base, &[], now)?;
         }
         Ok(())
@@ -93,18 +111,31 @@ impl PartitionLog {
         let [first, .., end] = *self.previous_segments.as_slice() else {
             return Ok(None);
         };
-        let files = self.files.clone();
-        let entries = files.disk().list(&files.directory());
-        let entries = entries.context(|| format!("listing {}", files.directory().display()))?;
-        let previous = entries
-            .iter()
-            .filter(|it| it.name.ends_with(PREVIOUS_SUFFIX));
+        self.discard_previous_log()?;
+        let mut segments = self.files.sizes_on_disk()?;
+        segments.retain(|name, _| name.ends_with(&format!(".log{PREVIOUS_SUFFIX}")));
+        let path = self.move_to_stray(&segments, first..end, TailCause::LostElection, now)?;
+        self.previous_segments.clear();
+        Ok(Some(path))
+    }
+
+    /// Moves segment files, given with their sizes, to a new `-stray` directory (blocking). It
+    /// expires if it is only a precaution.
+    pub(crate) fn move_to_stray(
+        &self,
+        segments: &BTreeMap<String, u64>,
+        offsets: Range<Offset>,
+        cause: TailCause,
+        now: Now,
+    ) -> Result<PathBuf, LogError> {
+        let (files, bytes) = (&self.files, segments.values().sum());
         let tail = StrayTail {
-            cause: TailCause::LostElection,
-            offsets: first..end,
-            bytes: previous.map(|it| it.len).sum(),
+            cause,
+            offsets,
+            bytes,
         };
-        let stray = self.describe_tail(tail, now.wall.0, now);
+        let mut stray = self.describe_tail(tail, now.wall.0, now);
+        stray.expires = cause == TailCause::Precaution;
         let path = stray.path.clone();
         if let Err(error) = stray.create_at(files.disk(), &path) {
             files.environment.removals.schedule(path, now.instant);
@@ -112,23 +143,16 @@ impl PartitionLog {
         }
         files.environment.sync()?;
         files.environment.strays.insert(stray);
-        while let Some(&base) = self.previous_segments.first() {
-            self.rename_first_previous(&path.join(log_name(base, "")))?;
+        for name in segments.keys() {
+            let from = files.path(name);
+            let to = path.join(name.trim_end_matches(PREVIOUS_SUFFIX));
+            allow_missing(files.disk().rename(&from, &to))
+                .context(|| format!("renaming {}", from.display()))?;
         }
         let flushed = files.disk().sync_dir(&path);
         flushed.context(|| format!("flushing {}", path.display()))?;
         files.sync_directory()?;
-        Ok(Some(path))
-    }
-
-    fn rename_first_previous(&mut self, to: &Path) -> Result<(), LogError> {
-        let from = self
-            .files
-            .path(&log_name(self.previous_segments[0], PREVIOUS_SUFFIX));
-        allow_missing(self.files.disk().rename(&from, to))
-            .context(|| format!("renaming {}", from.display()))?;
-        self.previous_segments.remove(0);
-        Ok(())
+        Ok(path)
     }
 
     /// Reads valid batches from the previous segments, starting with the first that ends above
@@ -162,9 +186,14 @@ impl PartitionLog {
     /// Returns a scan that begins at the first batch that ends above `from`, or at a corrupt header
     /// before it. Returns `None` if the segment has no such batch.
     fn seek_previous(&self, base: Offset, from: Offset) -> Result<Option<BatchScan>, LogError> {
-        let Some((file, len)) = self.open_previous(base)? else {
-            return Ok(None);
+        let path = self.files.path(&log_name(base, PREVIOUS_SUFFIX));
+        let reading = || format!("reading {}", path.display());
+        let file = match self.files.disk().open(&path, OpenMode::Read) {
+            // An operator may have deleted it to free space.
+            Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
+            opened => opened.context(reading)?,
         };
+        let len = file.len().context(reading)?;
         let mut headers = HeaderScan::new(Arc::clone(&file), len);
         let mut position = 0;
         while position < len {
@@ -176,18 +205,5 @@ impl PartitionLog {
             }
         }
         Ok(None)
-    }
-
-    /// Returns a previous segment's file and its length, or `None` if an operator has deleted it to
-    /// free space.
-    pub(crate) fn open_previous(&self, base: Offset) -> Result<Option<SizedFile>, LogError> {
-        let path = self.files.path(&log_name(base, PREVIOUS_SUFFIX));
-        let reading = || format!("reading {}", path.display());
-        let file = match self.files.disk().open(&path, OpenMode::Read) {
-            Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
-            opened => opened.context(reading)?,
-        };
-        let len = file.len().context(reading)?;
-        Ok(Some((file, len)))
     }
 }

@@ -4,21 +4,23 @@ use environment::Disk as _;
 use environment_sim::{Crash, DiskOperation};
 use scenarios::{Fixture, TOPIC_RESOURCE, broker_id};
 
-use crate::corrupt_leader::{SMALL_SEGMENTS, count_files, raise_start_by_loss, stall_copy};
+use crate::corrupt_leader::{
+    SMALL_SEGMENTS, count_files, leave_no_spare_space, raise_start_by_loss, stall_copy,
+};
 use crate::ledger::{setups, start_ledger};
 use crate::lost_files::{KEYS, fixture_with_segments};
 use crate::one_partition::{
     FOLLOWER, TOPIC, assert_replicas_serve, incomplete_copy_marker, kill_and_settle, partition_dir,
-    put, start_and_settle, start_follower_until_it_copies, stored_values,
+    put, start_and_settle, start_follower_until_it_copies, stored_values, write_file,
 };
 use crate::restored_groups::{commit_offset, committed_offset};
-use crate::set_aside::stray_keys;
+use crate::set_aside::{stray_keys, strays};
 
 const LEADER: usize = 0;
 
-/// Kills the leader when its only follower has copied two of the [`KEYS`]. The old segments of the
-/// follower have all but the first.
-fn interrupt_copy(policy: &str) -> Fixture {
+/// Kills the leader when its only follower has copied two of the [`KEYS`]. The copy is due to
+/// `change`, which is applied to the stopped follower.
+fn interrupt_copy_after(policy: &str, change: impl FnOnce(&Fixture)) -> Fixture {
     let configs = [
         ("cleanup.policy", policy),
         ("min.insync.replicas", "1"),
@@ -27,16 +29,26 @@ fn interrupt_copy(policy: &str) -> Fixture {
     ];
     let mut fixture = fixture_with_segments(&[1, 3], &configs);
     fixture.stop_node(FOLLOWER);
-    raise_start_by_loss(&fixture, FOLLOWER);
+    change(&fixture);
     stall_copy(&fixture, FOLLOWER);
     start_follower_until_it_copies(&mut fixture);
-    fixture.run_for_secs(5);
+    fixture.run_for_secs(6);
+    assert_eq!(stored_values(&fixture, FOLLOWER).len(), 2);
     fixture.cluster.crash(LEADER, Crash::Process);
     fixture.disk(FOLLOWER).clear_faults();
     fixture.run_for_secs(20);
     assert!(!fixture.partition(TOPIC, 0).has_leader());
-    assert_eq!(stored_values(&fixture, FOLLOWER).len(), 2);
     fixture
+}
+
+/// Causes a copy although the follower has all records.
+fn mark_older_segment(fixture: &Fixture) {
+    let marker = partition_dir().join("older-segment");
+    write_file(fixture, FOLLOWER, &marker, b"0\n");
+}
+
+fn interrupt_copy(policy: &str) -> Fixture {
+    interrupt_copy_after(policy, mark_older_segment)
 }
 
 fn remove_log_of_leader(fixture: &Fixture) {
@@ -84,13 +96,48 @@ fn unfinished_copy_wins_against_an_empty_disk() {
         }
         start_and_settle(fixture, LEADER);
         assert_no_record_is_lost(fixture);
-        assert_eq!(stray_keys(fixture, FOLLOWER), [""; 0]);
     }
 }
 
 #[test]
+fn copied_records_that_the_old_log_lacks_are_set_aside() {
+    let fixture = &mut interrupt_copy_after("delete", |it| raise_start_by_loss(it, FOLLOWER));
+    assert_eq!(
+        Vec::from_iter(stored_values(fixture, FOLLOWER).into_keys()),
+        KEYS[1..]
+    );
+    assert_eq!(stray_keys(fixture, FOLLOWER), KEYS[..2]);
+    let expires = |it: &Fixture| strays(it, FOLLOWER)[0].expires;
+    assert!(expires(fixture));
+    assert!(fixture.try_elect_uncleanly(FOLLOWER));
+    fixture.run_for_secs(1);
+    assert!(!expires(fixture));
+}
+
+fn interrupt_copy_without_space() -> Fixture {
+    interrupt_copy_after("compact", |fixture| {
+        mark_older_segment(fixture);
+        leave_no_spare_space(fixture, FOLLOWER);
+    })
+}
+
+#[test]
+fn copy_without_its_old_log_leads_with_its_own_records() {
+    let fixture = &mut interrupt_copy_without_space();
+    assert!(fixture.try_elect_uncleanly(FOLLOWER));
+    fixture.run_for_secs(5);
+    put(fixture, "f", Some("1"));
+    assert_eq!(
+        Vec::from_iter(stored_values(fixture, FOLLOWER).into_keys()),
+        ["a", "b", "f"]
+    );
+    let keys = stray_keys(fixture, FOLLOWER);
+    assert!(keys.ends_with(&["c", "d", "e"].map(Into::into)), "{keys:?}");
+}
+
+#[test]
 fn old_segments_are_set_aside_if_another_replica_is_elected_uncleanly() {
-    let fixture = &mut interrupt_copy("delete");
+    let fixture = &mut interrupt_copy_without_space();
     remove_log_of_leader(fixture);
     fixture.cluster.crash(FOLLOWER, Crash::Process);
     start_and_settle(fixture, LEADER);
@@ -115,7 +162,7 @@ fn unfinished_copy_waits_for_the_complete_replica() {
 }
 
 #[test]
-fn coordinator_loads_the_old_segments_of_an_unfinished_copy() {
+fn group_offsets_survive_in_the_old_log_of_an_unfinished_copy() {
     const DIRECTORY: &str = "/data/__consumer_offsets-0";
     for setup in setups() {
         let fixture = &mut start_ledger(1, setup, "");
@@ -143,6 +190,7 @@ fn coordinator_loads_the_old_segments_of_an_unfinished_copy() {
         disk.clear_faults();
         fixture.disk(2).wipe();
         start_and_settle(fixture, 2);
+        fixture.reassign("__consumer_offsets", &[2]);
         assert_eq!(committed_offset(fixture).0, 1);
     }
 }

@@ -71,6 +71,12 @@ pub(crate) fn stall_copy(fixture: &Fixture, member: usize) {
     });
 }
 
+/// Leaves too little space for a second log, but enough for appends.
+pub(crate) fn leave_no_spare_space(fixture: &Fixture, member: usize) {
+    write_file(fixture, member, "/ballast".as_ref(), &vec![0; 8 << 20]);
+    fixture.disk(member).set_free_space(350 << 10);
+}
+
 fn assert_cluster_recovers(fixture: &mut Fixture) {
     fixture.run_for_secs(130);
     assert_replicas_serve(fixture, &KEYS);
@@ -161,15 +167,17 @@ fn rebuilding_followers_replace_a_leader_that_has_lost_its_disk() {
     fixture.disk(0).wipe();
     fixture.run_for_secs(15);
     start_and_settle(&mut fixture, 0);
-    assert_cluster_recovers(&mut fixture);
+    assert_replicas_serve(&fixture, &KEYS[1..]);
+    assert_eq!(crate::set_aside::stray_keys(&fixture, FOLLOWER), KEYS[..2]);
 }
 
 #[test]
-fn rebuilding_follower_discards_old_segments_when_two_other_replicas_are_in_sync() {
+fn rebuilding_follower_discards_old_segments_for_space_if_two_others_are_in_sync() {
     let mut fixture =
         fixture_with_segments(&[1, 2, 3], &[("cleanup.policy", "delete"), SMALL_SEGMENTS]);
     fixture.stop_node(FOLLOWER);
     raise_start_by_loss(&fixture, FOLLOWER);
+    leave_no_spare_space(&fixture, FOLLOWER);
     stall_copy(&fixture, FOLLOWER);
     start_and_settle(&mut fixture, FOLLOWER);
     assert!(fixture.disk(FOLLOWER).exists(&incomplete_copy_marker()));

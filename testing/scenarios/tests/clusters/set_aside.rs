@@ -67,7 +67,7 @@ fn lose_election(layout: Layout, properties: &str) -> Fixture {
     fixture
 }
 
-fn strays(fixture: &Fixture, member: usize) -> Vec<Stray> {
+pub(crate) fn strays(fixture: &Fixture, member: usize) -> Vec<Stray> {
     Stray::list(&fixture.disk(member), Path::new("/data")).expect("a readable disk")
 }
 

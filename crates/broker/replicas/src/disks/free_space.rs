@@ -38,6 +38,12 @@ impl FreeSpace {
         Some(locked(&self.0).get(&index)?.usage?.available)
     }
 
+    /// Returns the free bytes of a directory beyond the headroom that a move would leave.
+    pub(crate) fn spare_bytes(&self, index: usize) -> Option<u64> {
+        let usage = locked(&self.0).get(&index)?.usage?;
+        Some(space_for_moves(usage.available, usage.total))
+    }
+
     pub(super) fn is_nearly_full(&self, index: usize) -> bool {
         let sample = locked(&self.0).get(&index).copied().unwrap_or_default();
         sample.is_full

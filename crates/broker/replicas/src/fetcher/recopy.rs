@@ -2,8 +2,8 @@
 //!
 //! The log is emptied only after the controller has recorded that this replica must not lead, and
 //! only while another replica leads. Until the replica has reached the leader's high watermark, it
-//! can lead only as a last resort, also after a restart. Its old segments are kept until then, for
-//! that case and for the repair of a corrupt leader.
+//! can lead only as a last resort, also after a restart. Its old log is kept meanwhile, in case the
+//! leader fails or is corrupt.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -40,9 +40,6 @@ impl Replicas {
         let is_needed = self.is_needed_for_writes(hosted);
         if let Err(error) = self.release_old_segments(cx.now, hosted, registration) {
             cx.effects.note_disk_failure(hosted, &error);
-            return true;
-        }
-        if self.advance_abandoned_copy(cx, hosted, &image) {
             return true;
         }
         let mut state = hosted.lock();
@@ -118,7 +115,7 @@ impl Replicas {
     }
 
     /// Sets the segments from before a copy aside if the leader may lack their records, or deletes
-    /// them to make room for the copy if two other replicas can repair each other.
+    /// them if the copy needs their space and two other replicas can repair each other.
     fn release_old_segments(
         &self,
         now: Now,
@@ -128,14 +125,17 @@ impl Replicas {
         let intact_copies = self
             .successors(&self.shared.image.load(), registration)
             .count();
+        let spare_bytes = self.free_space.spare_bytes(hosted.directory());
         let mut state = hosted.lock();
         state.set_old_segments_aside(now)?;
+        state.limit_old_log(spare_bytes.unwrap_or(u64::MAX))?;
         let elections = self
             .losses
             .elections(hosted.topic_id, hosted.name.partition);
         // An operator may have put a segment back because all replicas lack it.
         if intact_copies >= 2
             && state.log.is_incomplete()
+            && state.log.previous_log_bytes().is_none()
             && !state.log.has_older_segment()
             && !state.may_need_previous_segments()
             && elections.last_unclean <= state.copy.epoch

@@ -196,13 +196,6 @@ impl Replicas {
                 hosted.name.topic
             )));
         }
-        if state.copy.elected_in.is_some() {
-            problems.push(ReplicaProblem::RejectsWrites(
-                "it was elected with an unfinished copy, and first appends its old segments. That \
-                 needs free space for one segment"
-                    .into(),
-            ));
-        }
         problems.extend(state.divergence.as_deref().cloned());
         if state.needs_copy() || state.log.has_lost_files() {
             problems.push(ReplicaProblem::Incomplete);

@@ -32,14 +32,14 @@ impl Replicas {
         let may_lead = (registration.replicas == [id] && !state.log.was_removed())
             || (is_leader && state.is_last_resort_leader)
             || (is_leader && !self.can_block_leadership(image) && state.accepts_election(image));
-        let abandons_copy = may_lead && state.log.is_incomplete();
-        let elected_in = (abandons_copy && is_leader).then_some(registration.leader_epoch);
-        state.copy.set_elected_in(elected_in);
-        if abandons_copy {
-            state.is_last_resort_leader = true;
-            return Ok(is_leader);
-        }
         if may_lead {
+            if state.log.is_incomplete() {
+                state.end_copy_early()?;
+            }
+            // An abandoned copy may have the only remaining records of the lost files.
+            if state.is_last_resort_leader && !state.settings.topic.unclean_leader_election_enable {
+                state.log.keep_set_aside_records()?;
+            }
             state.is_rewound |= registration.replicas == [id]
                 && state.waits_for_remote_storage()
                 && !state.log.was_removed();

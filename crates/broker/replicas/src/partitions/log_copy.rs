@@ -1,6 +1,6 @@
 //! Decides what becomes of a follower's old segments while it copies its leader's log again.
 
-use partition_log::{LogError, PartitionLog, PreviousCursor};
+use partition_log::{LogError, PartitionLog};
 use types::{Instant, LeaderEpoch, Now, Offset};
 
 use super::{FetchedData, PartitionState};
@@ -11,11 +11,11 @@ pub(crate) struct LogCopy {
     /// The leader epoch in which it began, or `NONE` if that is unknown.
     pub(crate) epoch: LeaderEpoch,
     /// The offset from which the old records are set aside already.
-    pub(super) set_aside_from: Offset,
+    set_aside_from: Offset,
     /// The offset of the first old record, or zero if that is unknown.
-    pub(super) old_start: Offset,
+    old_start: Offset,
     /// Whether a response has shown where the leader's log starts.
-    pub(super) has_seen_leader_start: bool,
+    has_seen_leader_start: bool,
     /// Whether the old segments must be set aside: there was an unclean election during the copy,
     /// or the leader lacks their oldest records.
     pub(super) must_set_old_segments_aside: bool,
@@ -26,10 +26,6 @@ pub(crate) struct LogCopy {
     pub(crate) not_before: Instant,
     /// Whether this replica leads, and another one could take over.
     pub(super) has_successor: bool,
-    /// The current leader epoch, if this replica was elected in it and the copy is unfinished.
-    pub(crate) elected_in: Option<LeaderEpoch>,
-    /// How far the old segments have been appended since that election.
-    pub(super) cursor: Option<PreviousCursor>,
 }
 
 impl LogCopy {
@@ -44,14 +40,7 @@ impl LogCopy {
             is_leaving_isr: false,
             has_successor: false,
             not_before: Instant(0),
-            elected_in: None,
-            cursor: None,
         }
-    }
-
-    pub(super) fn set_elected_in(&mut self, epoch: Option<LeaderEpoch>) {
-        self.elected_in = epoch;
-        self.cursor.take_if(|_| epoch.is_none());
     }
 }
 
@@ -74,9 +63,9 @@ impl PartitionState {
     }
 
     /// Deletes the old segments that a full copy keeps as a backup, once the leader has sent their
-    /// records again. After an unclean election they are kept, because the leader may have
-    /// different records at those offsets. So are those that start before a leader whose log start
-    /// offset this replica would not have adopted.
+    /// records again. A whole old log is deleted only as a whole. After an unclean election the
+    /// segments are kept, because the leader may have different records at those offsets. So are
+    /// those that start before a leader whose log start offset this replica would not have adopted.
     pub(super) fn release_previous_segments(
         &mut self,
         now: Now,
@@ -106,7 +95,35 @@ impl PartitionState {
         } else {
             confirmed
         };
+        if self.log.previous_log_bytes().is_some() && Some(below) < self.log.previous_end() {
+            return Ok(());
+        }
         self.log.drop_previous_below(below, now)
+    }
+
+    pub(super) fn can_return_to_old_log(&self) -> bool {
+        self.log.previous_log_bytes().is_some() && !self.copy.must_set_old_segments_aside
+    }
+
+    /// Stops keeping the whole old log, unless the rest of the copy fits into `spare_bytes`.
+    pub(crate) fn limit_old_log(&mut self, spare_bytes: u64) -> Result<(), LogError> {
+        match self.log.previous_log_bytes() {
+            Some(old) if old.saturating_sub(self.log.size_bytes()) >= spare_bytes => {
+                tracing::warn!(partition = %self.log.partition(), spare_bytes,
+                    "there is no space for both the old log and its copy: this replica cannot \
+                     return to the old log if its leader fails");
+                self.log.discard_previous_log()
+            }
+            _ => Ok(()),
+        }
+    }
+
+    /// Ends an unfinished copy with the records that it has, because this replica may lead.
+    pub(super) fn end_copy_early(&mut self) -> Result<(), LogError> {
+        tracing::warn!(partition = %self.log.partition(), end = %self.log.log_end_offset(),
+            "this replica leads with an unfinished copy of its former leader's log");
+        self.copy.must_set_old_segments_aside = self.log.has_previous_records();
+        self.log.finish_copy()
     }
 
     /// Sets the old segments aside if the leader may lack their records (blocking).

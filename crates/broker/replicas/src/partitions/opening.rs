@@ -148,6 +148,35 @@ impl Replicas {
         self.add_to_table(now, new, location, opened)
     }
 
+    /// Like [`Self::host_replica`], for a replica that was hosted in the same directory until now.
+    pub(super) fn host_again(
+        &self,
+        cx: &mut Context<'_>,
+        image: &Image,
+        former: &HostedPartition,
+        registration: &Arc<PartitionRegistration>,
+    ) {
+        let new = NewReplica {
+            topic_id: former.topic_id,
+            name: former.name.clone(),
+            registration,
+            settings: (self.shared).partition_settings(image, former.name.topic.as_str()),
+        };
+        let location = Location {
+            directory: former.directory(),
+            may_lack_records: false,
+        };
+        let opened = open_log(
+            &self.origins(&self.directories.lock()),
+            cx.now,
+            &new,
+            location,
+        );
+        if let Err(error) = self.add_to_table(cx.now, &new, location, opened) {
+            self.on_hosting_error(new.topic_id, &new.name, error, &mut cx.effects);
+        }
+    }
+
     pub(super) fn host_in_parallel(&self, cx: &mut Context<'_>, replicas: &[NewReplica<'_>]) {
         for batch in replicas.chunks(LOGS_PER_BATCH) {
             self.host_batch(cx, batch);

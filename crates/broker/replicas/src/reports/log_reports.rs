@@ -52,9 +52,8 @@ impl LogReports {
         }
         let (end, has_lost_files, unissued) = {
             let state = &mut *hosted.lock();
-            let old_end = state.end_of_old_segments().transpose();
             (
-                old_end.unwrap_or_else(|| read_log_end(&mut state.log)),
+                read_log_end(&mut state.log),
                 state.may_lack_flushed_records(),
                 state.unissued_epoch,
             )

@@ -9,9 +9,6 @@ use types::{LeaderEpoch, Offset};
 use crate::support::scrubbing::*;
 use crate::support::*;
 
-const LEADER_EPOCH_BYTE: usize = 14;
-const RECORD_BYTE: usize = 70;
-
 fn previous_segment_bases(fixture: &Fixture) -> Vec<i64> {
     let names = fixture.disk.file_names(&log_path());
     let bases = names
@@ -37,13 +34,6 @@ fn copy_up_to(fixture: &mut Fixture, end: i64) {
     let batches = read_batches(&mut flushed_log(40), from, Offset(end));
     fixture.log().append_as_follower(&batches, now).unwrap();
     fixture.log().drop_previous_below(Offset(end), now).unwrap();
-}
-
-fn corrupt_previous_segment(fixture: &Fixture, base: i64, byte: usize) {
-    let path = segment_path(base, "log.previous");
-    let mut content = fixture.disk.content(&path);
-    content[byte] ^= 1;
-    fixture.disk.set_content(&path, content);
 }
 
 fn log_being_recopied() -> (Fixture, Vec<i64>) {
@@ -85,7 +75,9 @@ fn old_segments_are_kept_when_copy_from_leader_restarts() {
 fn corrupt_or_deleted_previous_segment_yields_no_wrong_records() {
     let (mut fixture, bases) = log_being_recopied();
     let path = segment_path(0, "log.previous");
-    corrupt_previous_segment(&fixture, 0, RECORD_BYTE);
+    let mut content = fixture.disk.content(&path);
+    content[70] ^= 1;
+    fixture.disk.set_content(&path, content);
     assert_eq!(read_previous(&mut fixture, 0, 1), [0; 0]);
     assert_eq!(read_previous(&mut fixture, 2, 1), [2]);
     fixture.disk.remove_file(&path).unwrap();
@@ -126,54 +118,83 @@ fn epoch_of_unfinished_copy_survives_restart() {
     assert_eq!(fixture.log().read_copy_epoch(), Some(LeaderEpoch(7)));
 }
 
-/// Appends the previous segments one batch at a time, and ends the copy. Returns whether any were
-/// set aside.
-fn abandon_copy(fixture: &mut Fixture) -> bool {
-    let now = fixture.now;
-    let log = fixture.log();
-    let mut cursor = log.begin_appending_previous(now).unwrap();
-    while !(log.append_previous(&mut cursor, LeaderEpoch(8), 1, now)).unwrap() {}
-    let is_set_aside = log.abandon_copy(cursor, now).unwrap().is_some();
-    fixture.restart_clean();
-    assert!(!fixture.log().is_incomplete());
-    assert_eq!(previous_segment_bases(fixture), [0; 0]);
-    is_set_aside
+/// Returns the files that have records or describe them, except those that recovery rewrites.
+fn described_files(fixture: &Fixture) -> Vec<(String, Vec<u8>)> {
+    let is_compared = |name: &String| {
+        [
+            ".log",
+            ".start",
+            "checkpoint",
+            "ranges",
+            ".previous",
+            "-log",
+            "copy",
+        ]
+        .iter()
+        .any(|it| name.ends_with(it))
+    };
+    let names = fixture.disk.file_names(&log_path()).into_iter();
+    let read = |name: String| (name.clone(), fixture.disk.content(&log_path().join(name)));
+    names.filter(is_compared).map(read).collect()
 }
 
-#[test]
-fn abandoned_copy_has_all_old_records() {
-    for copied in [0, 2, 40, 78, 80] {
-        let (mut fixture, _) = log_being_recopied();
-        if copied > 0 {
-            copy_up_to(&mut fixture, copied);
-        }
-        fixture.restart_clean();
-        let end = (copied < 80).then_some((LeaderEpoch(3), Offset(80)));
-        assert_eq!(fixture.log().read_previous_end().unwrap(), end);
-        assert!(!abandon_copy(&mut fixture));
-        assert_eq!(fixture.values(), flushed_log(40).values());
-    }
-}
-
-#[test]
-fn abandoned_copy_reports_the_old_records_that_it_lacks() {
-    let (mut fixture, bases) = log_being_recopied();
-    corrupt_previous_segment(&fixture, 0, RECORD_BYTE);
-    let path = segment_path(bases[2], "log.previous");
+/// Returns a log with deleted and missing records, and the base offset of its missing segment.
+fn damaged_log() -> (Fixture, i64) {
+    let mut fixture = flushed_log(40);
+    let (bases, now) = (segment_bases(&fixture), fixture.now);
+    fixture.log().advance_log_start(Offset(3), now).unwrap();
+    fixture.close_clean();
+    let path = segment_path(bases[1], "log");
     fixture.disk.remove_file(&path).unwrap();
-    assert!(!abandon_copy(&mut fixture));
-    let missing = [Offset(0)..Offset(2), Offset(bases[2])..Offset(bases[3])];
-    assert_eq!(fixture.log().corrupt_ranges(), missing);
-    for (from, up_to) in [(2, bases[2]), (bases[3], 80)] {
-        let expected = flushed_log(40).values_in(from, up_to);
-        assert_eq!(fixture.values_in(from, up_to), expected);
+    fixture.open();
+    (fixture, bases[1])
+}
+
+fn copy_and_close(fixture: &mut Fixture) -> bool {
+    let now = fixture.now;
+    let batches = read_batches(&mut flushed_log(40), Offset::ZERO, Offset(30));
+    fixture.log().append_as_follower(&batches, now).unwrap();
+    fixture.restart_clean();
+    fixture.log().close_for_previous_log(now).unwrap().is_some()
+}
+
+#[test]
+fn old_log_returns_unchanged_also_after_a_crash() {
+    for seed in 0..20 {
+        let (mut fixture, missing) = damaged_log();
+        let (before, now) = (described_files(&fixture), fixture.now);
+        fixture.log().begin_copy(LeaderEpoch(7), now).unwrap();
+        assert!(copy_and_close(&mut fixture));
+        fixture.crash_machine(&mut Rng::new(seed));
+        fixture.open();
+        assert_eq!(described_files(&fixture), before);
+        let log = fixture.log();
+        let offsets = log.log_start_offset()..log.log_end_offset();
+        assert_eq!(offsets, Offset(3)..Offset(80));
+        assert!(log.is_missing(Offset(missing)) && log.has_lost_files() && !log.is_incomplete());
     }
 }
 
 #[test]
-fn abandoned_copy_sets_aside_the_old_records_from_an_invalid_epoch_on() {
+fn interrupted_return_to_the_old_log_is_repeated() {
+    let (mut fixture, _) = damaged_log();
+    let (before, now) = (described_files(&fixture), fixture.now);
+    fixture.log().begin_copy(LeaderEpoch(7), now).unwrap();
+    assert!(copy_and_close(&mut fixture));
+    fixture.crash_process();
+    let [from, to] = ["log.previous", "log"].map(|it| segment_path(0, it));
+    fixture.disk.rename(&from, &to).unwrap();
+    fixture.open();
+    assert_eq!(described_files(&fixture), before);
+}
+
+#[test]
+fn copy_stays_if_a_file_of_the_old_log_is_missing() {
     let (mut fixture, bases) = log_being_recopied();
-    corrupt_previous_segment(&fixture, bases[2], LEADER_EPOCH_BYTE);
-    assert!(abandon_copy(&mut fixture));
-    assert_eq!(fixture.values(), flushed_log(40).values_in(0, bases[2]));
+    let path = segment_path(bases[1], "log.previous");
+    fixture.disk.remove_file(&path).unwrap();
+    assert!(!copy_and_close(&mut fixture));
+    fixture.restart_clean();
+    assert_eq!(fixture.log().log_end_offset(), Offset(30));
+    assert_eq!(fixture.log().previous_log_bytes(), None);
 }

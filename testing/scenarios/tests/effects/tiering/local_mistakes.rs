@@ -1,4 +1,4 @@
-//! Mistakes with the local files of the only replica do not hide its uploaded records.
+//! Mistakes with the local files of a replica do not hide its uploaded records.
 
 use std::path::PathBuf;
 
@@ -58,4 +58,27 @@ fn backup_that_is_copied_over_log_hides_no_remote_epoch() {
         fixture.run_for_secs(20);
         assert_continues_at(fixture, 6 + 4 * restarts);
     }
+}
+
+#[test]
+fn follower_that_is_elected_during_its_copy_keeps_the_uploaded_records() {
+    let fixture = &mut start_with_replicas(Store::Kraft, 2, true);
+    let leader = scenarios::member_index(fixture.partition(TOPIC, 0).leader);
+    let (follower, log) = (3 - leader, PathBuf::from(format!("/data/{TOPIC}-0")));
+    fixture.stop_node(follower);
+    let disk = fixture.disk(follower);
+    disk.write_atomically(&log.join("lost-files"), b"0\n")
+        .unwrap();
+    fixture.start_node(follower);
+    let is_copying = |_: &mut Fixture| disk.exists(&log.join("incomplete-copy"));
+    let (interval, timeout) = (Duration::from_micros(20), Duration::from_secs(30));
+    assert!(fixture.poll(interval, timeout, is_copying).is_some());
+    fixture
+        .cluster
+        .crash(leader, environment_sim::Crash::Process);
+    fixture.disk(leader).wipe();
+    fixture.start_node(leader);
+    fixture.run_for_secs(20);
+    fixture.first_broker = follower;
+    assert_continues_at(fixture, 6);
 }

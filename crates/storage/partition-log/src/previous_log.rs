@@ -1,0 +1,248 @@
+//! Keeps the whole old log while a replica copies it again, and returns to it if the leader is lost.
+//!
+//! The old log and the copy are never joined. They may be compacted differently, so the result
+//! could lack keys, or have aborted records without their markers.
+//!
+//! The segments, indexes and snapshots get the suffix of [previous
+//! segments](crate::previous_segments). The file `previous-log` lists them, and contains the log's
+//! small files and checkpoint entries. Renaming it to `restoring-log` commits the return, which the
+//! next open of the log performs, and repeats after a crash.
+
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+
+use types::{Now, Offset};
+
+use crate::compaction::contiguity::CONTIGUITY_FILE;
+use crate::directory::strays::TailCause;
+use crate::error::{LogError, allow_shortage};
+use crate::log::PartitionLog;
+use crate::names::{
+    FileKind, INCOMPLETE_MARKER, LOST_FILES_MARKER, PREVIOUS_LOG_FILE, PREVIOUS_SUFFIX,
+    RESTORING_LOG_FILE, describes_records, parse_file_name,
+};
+
+/// The content of `previous-log`.
+#[derive(PartialEq, Eq, Debug)]
+struct SavedLog {
+    start: Offset,
+    recovery_point: Offset,
+    end: Offset,
+    /// The entry of the cleaner's checkpoint, or `NONE`.
+    cleaner_offset: Offset,
+    /// The content of each file, or `None` if it was renamed.
+    files: BTreeMap<String, Option<Vec<u8>>>,
+}
+
+impl SavedLog {
+    fn encode(&self) -> Vec<u8> {
+        let Self {
+            start,
+            recovery_point,
+            end,
+            cleaner_offset,
+            files,
+        } = self;
+        let mut bytes =
+            format!("0\n{start} {recovery_point} {end} {cleaner_offset}\n").into_bytes();
+        for (name, content) in files {
+            let len = content.as_ref().map(|it| format!(" {}", it.len()));
+            bytes.extend(format!("{name}{}\n", len.unwrap_or_default()).bytes());
+            bytes.extend(content.iter().flatten());
+        }
+        bytes
+    }
+
+    fn decode(bytes: &[u8]) -> Option<Self> {
+        let mut rest = bytes.strip_prefix(b"0\n")?;
+        let mut offsets = take_line(&mut rest)?.split(' ');
+        let mut offset = || offsets.next()?.parse().ok().map(Offset);
+        let mut saved = Self {
+            start: offset()?,
+            recovery_point: offset()?,
+            end: offset()?,
+            cleaner_offset: offset()?,
+            files: BTreeMap::new(),
+        };
+        while !rest.is_empty() {
+            let line = take_line(&mut rest)?;
+            let (name, content) = match line.split_once(' ') {
+                Some((name, len)) => (name, Some(rest.split_off(..len.parse().ok()?)?.to_vec())),
+                None => (line, None),
+            };
+            describes_records(name).then_some(())?;
+            saved.files.insert(name.to_owned(), content);
+        }
+        Some(saved)
+    }
+
+    fn renamed_files(&self) -> impl Iterator<Item = &str> {
+        let renamed = self.files.iter().filter(|(_, content)| content.is_none());
+        renamed.map(|(name, _)| name.as_str())
+    }
+}
+
+fn take_line<'a>(bytes: &mut &'a [u8]) -> Option<&'a str> {
+    let len = bytes.iter().position(|it| *it == b'\n')?;
+    let line = bytes.split_off(..=len)?;
+    str::from_utf8(&line[..len]).ok()
+}
+
+fn previous_name(name: &str) -> String {
+    format!("{name}{PREVIOUS_SUFFIX}")
+}
+
+impl PartitionLog {
+    /// Returns the size of the old log, if [`Self::close_for_previous_log`] can return to it.
+    #[must_use]
+    pub fn previous_log_bytes(&self) -> Option<u64> {
+        self.previous_log_bytes
+    }
+
+    /// Saves everything except the segments, which the caller must keep next (blocking). Does
+    /// nothing if there is no space.
+    pub(crate) fn save_previous_log(&mut self) -> Result<(), LogError> {
+        self.discard_previous_log()?;
+        let Some(saved) = allow_shortage(self.write_previous_log())? else {
+            return Ok(());
+        };
+        self.previous_log_bytes = Some(self.size_bytes());
+        for name in saved.renamed_files() {
+            if let Some((base, kind)) = parse_file_name(name).filter(|it| it.1 != FileKind::Log) {
+                self.files.release(base, kind);
+                self.files.rename(name, &previous_name(name))?;
+            }
+        }
+        Ok(())
+    }
+
+    fn write_previous_log(&mut self) -> Result<SavedLog, LogError> {
+        self.release_memory()?;
+        let mut files = BTreeMap::new();
+        for (name, len) in self.files.sizes_on_disk()? {
+            let content = match parse_file_name(&name) {
+                Some((base, FileKind::Log)) if self.segment_at(base).is_none() => continue,
+                Some(file) if file != CONTIGUITY_FILE && len > 0 => None,
+                _ if describes_records(&name) => Some(self.read_list(&name)?),
+                _ => continue,
+            };
+            files.insert(name, content);
+        }
+        let cleaner_offsets = &self.files.environment.cleaner_offsets;
+        let saved = SavedLog {
+            start: self.log_start_offset(),
+            recovery_point: self.recovery_point,
+            end: self.log_end,
+            cleaner_offset: (cleaner_offsets.get(self.partition())).unwrap_or(Offset::NONE),
+            files,
+        };
+        (self.files).write_atomically(PREVIOUS_LOG_FILE, &saved.encode())?;
+        Ok(saved)
+    }
+
+    /// Gives up the return to the old log, so that its segments can be deleted one by one.
+    pub fn discard_previous_log(&mut self) -> Result<(), LogError> {
+        if self.previous_log_bytes.is_none() {
+            return Ok(());
+        }
+        for name in self.files.sizes_on_disk()?.keys() {
+            let file = name.strip_suffix(PREVIOUS_SUFFIX).and_then(parse_file_name);
+            if file.is_some_and(|(_, kind)| kind != FileKind::Log) {
+                self.files.remove(name)?;
+            }
+        }
+        self.files.remove(PREVIOUS_LOG_FILE)?;
+        self.previous_log_bytes = None;
+        Ok(())
+    }
+
+    /// Closes an unfinished copy, so that the next open finds the old log instead (blocking).
+    /// Returns the directory to which the copied segments were moved, if there were any.
+    ///
+    /// The copy stays if a file of the old log is missing.
+    pub fn close_for_previous_log(&mut self, now: Now) -> Result<Option<PathBuf>, LogError> {
+        allow_shortage(self.remove_torn_write())?;
+        let sizes = self.files.sizes_on_disk()?;
+        let is_whole = SavedLog::decode(&self.read_list(PREVIOUS_LOG_FILE)?).is_some_and(|saved| {
+            self.previous_end() == Some(saved.end)
+                && (saved.renamed_files()).all(|name| sizes.contains_key(&previous_name(name)))
+        });
+        if !is_whole {
+            self.discard_previous_log()?;
+            return self.close_clean().map(|()| None);
+        }
+        self.release_files();
+        let is_segment = |name: &str| parse_file_name(name).is_some_and(|it| it.1 == FileKind::Log);
+        let mut copied = sizes;
+        copied.retain(|name, len| *len > 0 && is_segment(name));
+        let (offsets, cause) = (self.log_start..self.log_end, TailCause::Precaution);
+        let set_aside = match copied.is_empty() {
+            true => None,
+            false => allow_shortage(self.move_to_stray(&copied, offsets, cause, now))?,
+        };
+        self.files.rename(PREVIOUS_LOG_FILE, RESTORING_LOG_FILE)?;
+        self.files.sync_directory()?;
+        Ok(set_aside)
+    }
+
+    /// Replaces the files of the copy with those of the old log, which is not open (blocking). The
+    /// log must then be recovered, and counts as having lost files.
+    pub(crate) fn restore_previous_log(&self) -> Result<(), LogError> {
+        let saved = SavedLog::decode(&self.read_list(RESTORING_LOG_FILE)?).ok_or_else(|| {
+            LogError::Inconsistent(format!(
+                "{} is corrupt: move its directory away, and restart the broker",
+                self.files.path(RESTORING_LOG_FILE).display()
+            ))
+        })?;
+        for name in self.files.sizes_on_disk()?.keys() {
+            let original = name.strip_suffix(PREVIOUS_SUFFIX).unwrap_or(name);
+            if saved.files.get(original) != Some(&None) {
+                if describes_records(original) || name == INCOMPLETE_MARKER {
+                    self.files.remove(name)?;
+                }
+            } else if original != name {
+                self.files.rename(name, original)?;
+            }
+        }
+        self.write_marker(LOST_FILES_MARKER)?;
+        for (name, content) in &saved.files {
+            if let Some(content) = content {
+                self.files.write_atomically(name, content)?;
+            }
+        }
+        let (environment, partition) = (&self.files.environment, self.partition());
+        environment.forget_checkpoints(partition)?;
+        let cleaned = Some(saved.cleaner_offset).filter(|it| *it != Offset::NONE);
+        (environment.cleaner_offsets).update(environment, partition, |_| cleaned)?;
+        environment.require_recovery(partition, Some(saved.start), saved.recovery_point);
+        environment.write_checkpoints()?;
+        self.files.sync_directory()?;
+        self.files.remove(RESTORING_LOG_FILE)?;
+        self.files.sync_directory()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn saved_log_round_trips_and_names_only_files_of_a_log() {
+        let files = [
+            ("00000000000000000007.log", None),
+            ("leader-epoch-checkpoint", Some(b"0\n1\n3 7\n".to_vec())),
+            ("older-segment", Some(Vec::new())),
+        ];
+        let saved = SavedLog {
+            start: Offset(8),
+            recovery_point: Offset(9),
+            end: Offset(10),
+            cleaner_offset: Offset::NONE,
+            files: files.map(|(name, it)| (name.to_owned(), it)).into(),
+        };
+        let bytes = saved.encode();
+        assert_eq!(SavedLog::decode(&bytes), Some(saved));
+        assert_eq!(SavedLog::decode(&bytes[..bytes.len() - 1]), None);
+        assert_eq!(SavedLog::decode(b"0\n0 0 0 0\n../a.start 0\n"), None);
+    }
+}
