@@ -43,8 +43,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "abandoned copies: the old log fills the volume",
             edits: &[edit(
                 "broker/replicas/src/partitions/log_copy.rs",
-                ">= spare_bytes",
-                ">= spare_bytes && !MUTATED",
+                "if needed < *spare_bytes {",
+                "if MUTATED { return Ok(()); } if needed < *spare_bytes {",
             )],
         }],
         test("clusters", "leads_with_its_own_records"),
@@ -54,8 +54,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "abandoned copies: the leadership blocks stay",
             edits: &[edit(
                 "broker/replicas/src/partitions/abandoned_copy.rs",
-                ".extend(self.partitions.get(key.0, key.1))",
-                ".extend(self.partitions.get(key.0, key.1).filter(|_| !MUTATED))",
+                "cx.effects.repairs.push(reopened);",
+                "if !MUTATED { cx.effects.repairs.push(reopened); }",
             )],
         }],
         test("clusters", "copied_records_that_the_old_log"),
@@ -114,5 +114,60 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             )],
         }],
         test("effects", "elected_during_its_copy"),
+    ),
+    (
+        &[Mutant {
+            name: "abandoned copies: a coordinator loads a log that declines to lead",
+            edits: &[edit(
+                "broker/broker/src/coordinator/loading.rs",
+                "if state.replica.leader().is_none()",
+                "if state.replica.leader().is_none() && !MUTATED",
+            )],
+        }],
+        test("clusters", "log_that_declines_to_lead"),
+    ),
+    (
+        &[Mutant {
+            name: "abandoned copies: old records count as copied after a crash",
+            edits: &[edit(
+                "storage/partition-log/src/incomplete.rs",
+                "self.empty_for_copy(marker, now)?;",
+                "if !MUTATED { self.empty_for_copy(marker, now)?; }",
+            )],
+        }],
+        test("logs", "interrupted_start_of_a_copy"),
+    ),
+    (
+        &[Mutant {
+            name: "abandoned copies: a compacted old log is deleted once it is passed",
+            edits: &[edit(
+                "broker/replicas/src/partitions/log_copy.rs",
+                "!self.log.topic_was_compacted()",
+                "(MUTATED || !self.log.topic_was_compacted())",
+            )],
+        }],
+        test("clusters", "has_passed_its_end"),
+    ),
+    (
+        &[Mutant {
+            name: "abandoned copies: each copy counts on all spare space",
+            edits: &[edit(
+                "broker/replicas/src/partitions/log_copy.rs",
+                "*spare_bytes -= needed;",
+                "if !MUTATED { *spare_bytes -= needed; }",
+            )],
+        }],
+        test("clusters", "share_the_spare_space"),
+    ),
+    (
+        &[Mutant {
+            name: "abandoned copies: they stay after a clean election",
+            edits: &[edit(
+                "broker/replicas/src/fetcher/recopy.rs",
+                "<= epoch",
+                "<= epoch && !MUTATED",
+            )],
+        }],
+        test("clusters", "waits_for_the_complete_replica"),
     ),
 ];

@@ -357,20 +357,6 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
     ),
     (
         &[Mutant {
-            name: "lost state: a repeated deletion removes later records",
-            edits: &[edit(
-                "broker/replicas/src/partitions/assignments.rs",
-                "if !is_rolled_back(directory, image)",
-                "if MUTATED || !is_rolled_back(directory, image)",
-            )],
-        }],
-        Finder::Test {
-            target: "clusters",
-            name: "restore_repeats_its_deletion",
-        },
-    ),
-    (
-        &[Mutant {
             name: "lost state: another topic's offset is lost",
             edits: &[edit(
                 "broker/group-core/src/offsets/deleted_topics.rs",

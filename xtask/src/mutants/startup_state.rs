@@ -467,4 +467,26 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "append_after_clean_shutdown",
         },
     ),
+    (
+        &[Mutant {
+            name: "startup: a repeated deletion removes later records",
+            edits: &[
+                edit(
+                    "broker/replicas/src/partitions/assignments.rs",
+                    "if !is_rolled_back(directory, image)",
+                    "if MUTATED || !is_rolled_back(directory, image)",
+                ),
+                // The report of the rollback would cancel the deletion in time.
+                edit(
+                    "broker/replicas/src/partitions/origin.rs",
+                    "= directory.cancel_topic_deletions()",
+                    "= if MUTATED { Ok(()) } else { directory.cancel_topic_deletions() }",
+                ),
+            ],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "restore_repeats_its_deletion",
+        },
+    ),
 ];

@@ -301,11 +301,19 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
     (
         &[Mutant {
             name: "substitutes: a crash loses a rewind",
-            edits: &[edit(
-                "broker/replicas/src/partitions/substitutes.rs",
-                "is_pending.then_some",
-                "(is_pending && !MUTATED).then_some",
-            )],
+            edits: &[
+                edit(
+                    "broker/replicas/src/partitions/substitutes.rs",
+                    "is_pending.then_some",
+                    "(is_pending && !MUTATED).then_some",
+                ),
+                // The marker of the lost files would reveal the loss again.
+                edit(
+                    "broker/replicas/src/partitions/origin.rs",
+                    "&& self.substitutes.pending(key).is_none();",
+                    "&& self.substitutes.pending(key).is_none() && !MUTATED;",
+                ),
+            ],
         }],
         Finder::Test {
             target: "clusters",

@@ -14,6 +14,9 @@ use crate::names::{
 /// The content of the `lost-files` marker for [`LostFiles::OtherTopic`].
 const OTHER_TOPIC: &[u8] = b"0\nother-topic\n";
 
+/// The last line of the `incomplete-copy` marker while the log may still have its old records.
+const EMPTYING: &str = "emptying\n";
+
 /// The state of a log's `lost-files` marker.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum LostFiles {
@@ -52,11 +55,29 @@ impl PartitionLog {
     /// to [`PartitionLog::read_previous`].
     pub fn begin_copy(&mut self, epoch: LeaderEpoch, now: Now) -> Result<(), LogError> {
         self.ensure_directory()?;
-        self.files
-            .write_atomically(INCOMPLETE_MARKER, format!("0\n{epoch}\n").as_bytes())?;
+        let marker = format!("0\n{epoch}\n");
+        (self.files).write_atomically(INCOMPLETE_MARKER, (marker.clone() + EMPTYING).as_bytes())?;
         self.is_incomplete = true;
+        self.empty_for_copy(marker.as_bytes(), now)
+    }
+
+    /// Completes an interrupted [`Self::begin_copy`]. Otherwise the remaining old records would
+    /// count as copied from the leader.
+    pub(crate) fn resume_emptying(&mut self, now: Now) -> Result<(), LogError> {
+        if self.is_incomplete
+            && let Some(marker) =
+                (self.read_list(INCOMPLETE_MARKER)?).strip_suffix(EMPTYING.as_bytes())
+        {
+            self.empty_for_copy(marker, now)?;
+        }
+        Ok(())
+    }
+
+    fn empty_for_copy(&mut self, marker: &[u8], now: Now) -> Result<(), LogError> {
         let keep_below = self.begin_keeping_segments()?;
-        self.reset_log(Offset::ZERO, keep_below, now)
+        self.reset_log(Offset::ZERO, keep_below, now)?;
+        self.files.sync_directory()?;
+        self.files.write_atomically(INCOMPLETE_MARKER, marker)
     }
 
     /// Reads the leader epoch in which an unfinished copy began. Releases before 0.4.0 omit it.

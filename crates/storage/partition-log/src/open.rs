@@ -182,7 +182,8 @@ impl PartitionLog {
         if has_missing_suffix {
             self.truncate_missing_suffix(end, now)?;
         }
-        self.reconcile_cleaned_end()
+        self.reconcile_cleaned_end()?;
+        self.resume_emptying(now)
     }
 
     /// Loads the segments and markers, and returns the files that have no matching `.log` file.

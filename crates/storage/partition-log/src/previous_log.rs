@@ -1,4 +1,4 @@
-//! Keeps the whole old log while a replica copies it again, and returns to it if the leader is lost.
+//! Keeps the whole old log while a replica copies it again, so that the replica can return to it.
 //!
 //! The old log and the copy are never joined. They may be compacted differently, so the result
 //! could lack keys, or have aborted records without their markers.

@@ -88,7 +88,8 @@ impl PartitionLog {
         Ok(())
     }
 
-    /// Deletes the previous segments that end at or below `offset`, after `file.delete.delay.ms`.
+    /// Deletes the previous segments that end at or below `offset`. No consumer reads them, so
+    /// their removal is due at once.
     pub fn drop_previous_below(&mut self, offset: Offset, now: Now) -> Result<(), LogError> {
         while let Some(&base) = self.previous_segments.first()
             && *self.previous_segments.get(1).unwrap_or(&base) <= offset
@@ -100,7 +101,8 @@ impl PartitionLog {
                 renamed => renamed?,
             }
             self.previous_segments.remove(0);
-            self.schedule_segment_removal(base, &[], now)?;
+            (self.files.environment.removals).schedule(self.files.path(&to), now.instant);
+            self.flush_state.directory_changed = true;
         }
         Ok(())
     }

@@ -1,17 +1,20 @@
 //! A follower loses its leader while it copies that leader's log again.
 
+use std::time::Duration;
+
 use environment::Disk as _;
-use environment_sim::{Crash, DiskOperation};
+use environment_sim::Crash;
 use scenarios::{Fixture, TOPIC_RESOURCE, broker_id};
 
 use crate::corrupt_leader::{
-    SMALL_SEGMENTS, count_files, leave_no_spare_space, raise_start_by_loss, stall_copy,
+    SMALL_SEGMENTS, count_files, fail_writes, leave_no_spare_space, raise_start_by_loss, stall_copy,
 };
 use crate::ledger::{setups, start_ledger};
 use crate::lost_files::{KEYS, fixture_with_segments};
 use crate::one_partition::{
     FOLLOWER, TOPIC, assert_replicas_serve, incomplete_copy_marker, kill_and_settle, partition_dir,
-    put, start_and_settle, start_follower_until_it_copies, stored_values, write_file,
+    put, start_and_settle, start_follower_until_it_copies, start_partition, stored_values,
+    write_file,
 };
 use crate::restored_groups::{commit_offset, committed_offset};
 use crate::set_aside::{stray_keys, strays};
@@ -152,12 +155,69 @@ fn old_segments_are_set_aside_if_another_replica_is_elected_uncleanly() {
 }
 
 #[test]
+fn compacted_old_log_outlasts_a_copy_that_has_passed_its_end() {
+    let mut fixture = start_partition(&[1, 3], &[("min.insync.replicas", "1"), SMALL_SEGMENTS]);
+    put(&mut fixture, "a", Some("1"));
+    fixture.stop_node(FOLLOWER);
+    for key in KEYS {
+        put(&mut fixture, key, Some("2"));
+    }
+    mark_older_segment(&fixture);
+    // The follower can neither catch up nor finish its copy.
+    stall_copy(&fixture, FOLLOWER);
+    start_follower_until_it_copies(&mut fixture);
+    fixture.run_for_secs(6);
+    kill_and_settle(&mut fixture, LEADER);
+    assert!(!fixture.disk(FOLLOWER).exists(&incomplete_copy_marker()));
+    assert!(stored_values(&fixture, FOLLOWER).contains_key(b"a".as_slice()));
+}
+
+#[test]
+fn copies_share_the_spare_space_of_their_volume() {
+    let mut fixture = start_partition(&[1, 3], &[("min.insync.replicas", "1")]);
+    let configs = [("cleanup.policy", "compact"), ("min.insync.replicas", "1")];
+    let topics = ["first", "second"];
+    for topic in topics {
+        fixture.create_assigned_topic(topic, &[&[1, 3]], &configs);
+        let batch = fixture.batch(Some(b"a"), Some(&vec![0; 900 << 10]));
+        assert_eq!(fixture.produce(topic, batch).error_code, 0);
+    }
+    fixture.stop_node(FOLLOWER);
+    let (disk, path) = (fixture.disk(FOLLOWER), |topic, name| {
+        format!("/data/{topic}-0/{name}")
+    });
+    for topic in topics {
+        write_file(
+            &fixture,
+            FOLLOWER,
+            path(topic, "older-segment").as_ref(),
+            b"0\n",
+        );
+    }
+    disk.set_free_space(1500 << 10);
+    fixture.start_node(FOLLOWER);
+    let count = |name| {
+        topics
+            .iter()
+            .filter(|it| disk.exists(path(it, name).as_ref()))
+            .count()
+    };
+    let (interval, timeout) = (Duration::from_micros(20), Duration::from_secs(30));
+    let started = fixture.poll(interval, timeout, |_| count("incomplete-copy") == 2);
+    assert!(started.is_some());
+    fixture.pause(LEADER, Duration::from_secs(2));
+    fixture.run_for_secs(1);
+    assert_eq!((count("incomplete-copy"), count("previous-log")), (2, 1));
+}
+
+#[test]
 fn unfinished_copy_waits_for_the_complete_replica() {
     let fixture = &mut interrupt_copy("compact");
     fixture.run_for_secs(600);
     assert!(!fixture.partition(TOPIC, 0).has_leader());
     start_and_settle(fixture, LEADER);
     assert_eq!(fixture.partition(TOPIC, 0).leader, broker_id(LEADER));
+    assert_eq!(stray_keys(fixture, FOLLOWER), [""; 0]);
     assert_no_record_is_lost(fixture);
 }
 
@@ -177,12 +237,7 @@ fn group_offsets_survive_in_the_old_log_of_an_unfinished_copy() {
         let disk = fixture.disk(1);
         let marker = format!("{DIRECTORY}/older-segment");
         disk.write_atomically(marker.as_ref(), b"0\n").unwrap();
-        disk.inject(environment_sim::DiskFault {
-            operation: DiskOperation::Write,
-            path_contains: format!("{DIRECTORY}/{:020}.log", 0),
-            error: std::io::ErrorKind::QuotaExceeded,
-            times: u32::MAX,
-        });
+        fail_writes(fixture, 1, &format!("{DIRECTORY}/{:020}.log", 0));
         fixture.start_node(1);
         let marker = format!("{DIRECTORY}/incomplete-copy");
         fixture.wait_until("a copy", |_| disk.exists(marker.as_ref()));

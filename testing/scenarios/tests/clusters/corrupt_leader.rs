@@ -63,9 +63,13 @@ fn start_with_corrupt_leader(fixture: &mut Fixture, base: i64, (byte, bit): (u64
 
 /// Keeps a follower's copy from getting past the second segment.
 pub(crate) fn stall_copy(fixture: &Fixture, member: usize) {
+    fail_writes(fixture, member, &segment_path(2).display().to_string());
+}
+
+pub(crate) fn fail_writes(fixture: &Fixture, member: usize, path: &str) {
     fixture.disk(member).inject(DiskFault {
         operation: DiskOperation::Write,
-        path_contains: segment_path(2).display().to_string(),
+        path_contains: path.to_owned(),
         error: std::io::ErrorKind::QuotaExceeded,
         times: u32::MAX,
     });

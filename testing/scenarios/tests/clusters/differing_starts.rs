@@ -4,6 +4,7 @@ use records::BatchBuilder;
 use scenarios::{BROKER_RESOURCE, Fixture, Layout, TOPIC_RESOURCE, broker_id, produce_request};
 use types::Offset;
 
+use crate::corrupt_leader::leave_no_spare_space;
 use crate::one_partition::{
     FOLLOWER, TOPIC, delete_records, kill_and_settle, log_start, put, restart_with,
     set_cleanup_policy, start_and_settle, start_follower_until_it_copies, start_partition,
@@ -150,6 +151,7 @@ fn kept_records_are_set_aside_when_the_log_is_copied_again() {
     set_policy_of_leader(fixture, "compact");
     kill_and_settle(fixture, FOLLOWER);
     write_filler_records(fixture);
+    leave_no_spare_space(fixture, FOLLOWER);
     start_follower_until_it_copies(fixture);
     // The copy must not make room before it knows where the leader starts.
     fixture.disconnect(0, FOLLOWER);

@@ -6,6 +6,7 @@ use environment::Disk as _;
 use scenarios::{Fixture, TOPIC_RESOURCE, produce_request};
 use types::BrokerId;
 
+use crate::corrupt_leader::leave_no_spare_space;
 use crate::ledger::{OLD_METADATA, start_ledger, write};
 use crate::one_partition::{
     FOLLOWER, TOPIC, assert_replicas_serve, is_unelectable, partition_dir, put, segment_path,
@@ -112,6 +113,7 @@ fn segment_from_backup_is_kept_until_copy_has_passed_it() {
     let mut fixture = start_with_older_segment(&[1, 2, 3], &[]);
     // A compact-only log would also wait for the leader's log start offset.
     set_cleanup_policy(&mut fixture, "compact,delete");
+    leave_no_spare_space(&fixture, FOLLOWER);
     start_follower_until_it_copies(&mut fixture);
     fixture.pause(0, Duration::from_secs(2));
     fixture.run_for_secs(1);

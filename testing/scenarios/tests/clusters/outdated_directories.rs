@@ -181,8 +181,6 @@ fn marker_shows_replaced_files_until_logs_are_recovered() {
     let disk = fixture.disk(1);
     disk.remove_file("/data/recovery-point-offset-checkpoint".as_ref())
         .unwrap();
-    // Once its session has expired, the broker registers before it has opened its logs.
-    fixture.run_for_secs(15);
     fixture.start_node(1);
     let changed = fixture.poll(Duration::from_micros(20), Duration::from_secs(30), |_| {
         let marker = disk.read("/data/.highwater-running".as_ref()).unwrap();

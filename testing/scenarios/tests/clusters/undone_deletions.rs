@@ -234,10 +234,6 @@ fn log_is_set_aside_if_restore_repeats_its_deletion() {
     restore(fixture, &[old]);
     recover(fixture);
     write(fixture, 1);
-    // Otherwise the report of the rollback would cancel a deletion in time.
-    let prompt_removal = "log.segment.delete.delay.ms=0\nlog.initial.task.delay.ms=0\n\
-        log.retention.check.interval.ms=100\n";
-    fixture.cluster.configure(1, prompt_removal);
     restore(fixture, &[current]);
     fixture.start_nodes();
     fixture.run_for_secs(100);

@@ -9,6 +9,7 @@ use crate::ledger::{
     OLD_METADATA, REPLICAS, Setup, assert_recovers_with, elect_uncleanly, leader, read_all,
     recover, setups, start_ledger, try_write, write, zookeeper_setups,
 };
+use crate::restored_groups::{all_offsets_request, commit_offset};
 use crate::volumes::{copy_log, move_log, restart_all_with, start_on, use_directories};
 use crate::znodes::{export, import};
 
@@ -357,6 +358,26 @@ fn lost_log_with_old_metadata_leads_under_an_earlier_controller_only_by_choice()
             assert_recovers_with(fixture, &[0, 1]);
         }
     }
+}
+
+#[test]
+fn coordinator_does_not_serve_from_a_log_that_declines_to_lead() {
+    let fixture = &mut start_ledger(1, OLD_METADATA, "");
+    let configs = [("min.insync.replicas", "1")];
+    fixture.create_assigned_topic("__consumer_offsets", &[&[2, 3]], &configs);
+    commit_offset(fixture, 1);
+    [3, 2, 1].into_iter().for_each(|it| fixture.stop_node(it));
+    restart_controller(fixture, true);
+    let log = "/data/__consumer_offsets-0".as_ref();
+    fixture.disk(1).remove_dir_all(log).unwrap();
+    fixture.start_node(1);
+    fixture.run_for_secs(30);
+    assert_eq!(
+        fixture.partition("__consumer_offsets", 0).leader,
+        broker_id(1)
+    );
+    // An empty response would make the consumers reset their offsets.
+    assert_ne!(fixture.send_to(1, 7, &all_offsets_request()).error_code, 0);
 }
 
 #[test]

@@ -57,7 +57,7 @@ impl<S: StoredShard> ShardLoader<S> {
     ) -> Result<LoadProgress, String> {
         if self.next_offset.is_none() {
             let state = partition.lock();
-            // The log of an elected replica can still change until it takes up the leadership.
+            // An elected replica declines the leadership while its log may lack records.
             if state.replica.leader().is_none() {
                 return Ok(LoadProgress::Incomplete);
             }

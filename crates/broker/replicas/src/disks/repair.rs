@@ -184,6 +184,7 @@ impl Replicas {
             })
             .collect()
         };
+        self.limit_old_logs(cx, idle.iter().map(|(_, hosted, _)| hosted));
         let mut fewest_attempts = None;
         for (key, hosted, attempts) in idle {
             let is_hosted = self
@@ -199,6 +200,8 @@ impl Replicas {
                     Some(fewest_attempts.map_or(attempts, |fewest: u32| fewest.min(attempts)));
             }
         }
+        // A copy may need the space of the old segments that it has released.
+        self.remove_due_files(cx);
         self.send_directory_assignments(cx);
         if let Some(attempts) = fewest_attempts {
             let pause = (BACKOFF_MIN * (1 << attempts.min(10))).min(BACKOFF_MAX);

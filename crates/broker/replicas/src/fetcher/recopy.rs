@@ -5,6 +5,7 @@
 //! can lead only as a last resort, also after a restart. Its old log is kept meanwhile, in case the
 //! leader fails or is corrupt.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -114,6 +115,24 @@ impl Replicas {
         is_incomplete || is_copying
     }
 
+    /// Lets as many of `replicas` keep their whole old logs as their volumes have space for.
+    pub(crate) fn limit_old_logs<'a>(
+        &self,
+        cx: &mut Context<'_>,
+        replicas: impl Iterator<Item = &'a Arc<HostedPartition>>,
+    ) {
+        let mut spare_bytes = BTreeMap::new();
+        for hosted in replicas {
+            let directory = hosted.directory();
+            let sampled = || self.free_space.spare_bytes(directory).unwrap_or(u64::MAX);
+            let spare = spare_bytes.entry(directory).or_insert_with(sampled);
+            let limited = hosted.lock().limit_old_log(spare);
+            if let Err(error) = limited {
+                cx.effects.note_disk_failure(hosted, &error);
+            }
+        }
+    }
+
     /// Sets the segments from before a copy aside if the leader may lack their records, or deletes
     /// them if the copy needs their space and two other replicas can repair each other.
     fn release_old_segments(
@@ -125,13 +144,19 @@ impl Replicas {
         let intact_copies = self
             .successors(&self.shared.image.load(), registration)
             .count();
-        let spare_bytes = self.free_space.spare_bytes(hosted.directory());
         let mut state = hosted.lock();
         state.set_old_segments_aside(now)?;
-        state.limit_old_log(spare_bytes.unwrap_or(u64::MAX))?;
         let elections = self
             .losses
             .elections(hosted.topic_id, hosted.name.partition);
+        if registration.has_other_leader(self.shared.id)
+            && state.replica.leader_epoch() == registration.leader_epoch
+            && let Some((path, epoch)) = state.copy.abandoned.take()
+            && elections.last_unclean <= epoch
+        {
+            // After a clean election, the leader has the records of an abandoned copy.
+            state.log.delete_expiring_stray(&path, now);
+        }
         // An operator may have put a segment back because all replicas lack it.
         if intact_copies >= 2
             && state.log.is_incomplete()

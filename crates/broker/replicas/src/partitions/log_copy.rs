@@ -1,5 +1,7 @@
 //! Decides what becomes of a follower's old segments while it copies its leader's log again.
 
+use std::path::PathBuf;
+
 use partition_log::{LogError, PartitionLog};
 use types::{Instant, LeaderEpoch, Now, Offset};
 
@@ -26,6 +28,8 @@ pub(crate) struct LogCopy {
     pub(crate) not_before: Instant,
     /// Whether this replica leads, and another one could take over.
     pub(super) has_successor: bool,
+    /// The stray with the segments of an abandoned copy, and the leader epoch at that time.
+    pub(crate) abandoned: Option<(PathBuf, LeaderEpoch)>,
 }
 
 impl LogCopy {
@@ -39,6 +43,7 @@ impl LogCopy {
             must_set_old_segments_aside: false,
             is_leaving_isr: false,
             has_successor: false,
+            abandoned: None,
             not_before: Instant(0),
         }
     }
@@ -63,9 +68,10 @@ impl PartitionState {
     }
 
     /// Deletes the old segments that a full copy keeps as a backup, once the leader has sent their
-    /// records again. A whole old log is deleted only as a whole. After an unclean election the
-    /// segments are kept, because the leader may have different records at those offsets. So are
-    /// those that start before a leader whose log start offset this replica would not have adopted.
+    /// records again. While the old log is whole, none is deleted before the copy can replace it.
+    /// After an unclean election the segments are kept, because the leader may have different
+    /// records at those offsets. So are those that start before a leader whose log start offset
+    /// this replica would not have adopted.
     pub(super) fn release_previous_segments(
         &mut self,
         now: Now,
@@ -95,7 +101,10 @@ impl PartitionState {
         } else {
             confirmed
         };
-        if self.log.previous_log_bytes().is_some() && Some(below) < self.log.previous_end() {
+        // Until it has caught up, a copy lacks the keys that the leader has overwritten later on.
+        let is_superseded = end >= fetched.high_watermark
+            || !self.log.topic_was_compacted() && Some(below) >= self.log.previous_end();
+        if self.log.previous_log_bytes().is_some() && !is_superseded {
             return Ok(());
         }
         self.log.drop_previous_below(below, now)
@@ -105,17 +114,21 @@ impl PartitionState {
         self.log.previous_log_bytes().is_some() && !self.copy.must_set_old_segments_aside
     }
 
-    /// Stops keeping the whole old log, unless the rest of the copy fits into `spare_bytes`.
-    pub(crate) fn limit_old_log(&mut self, spare_bytes: u64) -> Result<(), LogError> {
-        match self.log.previous_log_bytes() {
-            Some(old) if old.saturating_sub(self.log.size_bytes()) >= spare_bytes => {
-                tracing::warn!(partition = %self.log.partition(), spare_bytes,
-                    "there is no space for both the old log and its copy: this replica cannot \
-                     return to the old log if its leader fails");
-                self.log.discard_previous_log()
-            }
-            _ => Ok(()),
+    /// Subtracts the space for the rest of the copy from `spare_bytes`. Stops keeping the whole old
+    /// log if that is not enough.
+    pub(crate) fn limit_old_log(&mut self, spare_bytes: &mut u64) -> Result<(), LogError> {
+        let Some(old_bytes) = self.log.previous_log_bytes() else {
+            return Ok(());
+        };
+        let needed = old_bytes.saturating_sub(self.log.size_bytes());
+        if needed < *spare_bytes {
+            *spare_bytes -= needed;
+            return Ok(());
         }
+        tracing::warn!(partition = %self.log.partition(), needed, spare_bytes,
+            "there is no space for both the old log and its copy: this replica cannot return to \
+             the old log if its leader fails");
+        self.log.discard_previous_log()
     }
 
     /// Ends an unfinished copy with the records that it has, because this replica may lead.

@@ -210,6 +210,16 @@ impl DirectoryHandle {
 }
 
 impl PartitionLog {
+    /// Schedules the removal of the stray at `path`, unless its expiry has been cancelled.
+    pub fn delete_expiring_stray(&self, path: &Path, now: Now) {
+        let environment = &self.files.environment;
+        let matches = |it: &Stray| it.path == path && it.expires;
+        for stray in environment.strays.find(self.files.disk(), matches) {
+            environment.strays.forget(path);
+            environment.removals.schedule(stray.path, now.instant);
+        }
+    }
+
     /// Cancels the expiry of the records that were set aside from this log (blocking).
     pub fn keep_set_aside_records(&self) -> Result<(), LogError> {
         let (strays, disk) = (&self.files.environment.strays, self.files.disk());

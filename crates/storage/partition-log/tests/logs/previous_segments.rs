@@ -91,6 +91,11 @@ fn old_segments_are_removed_after_copy_from_leader_finishes() {
     copy_up_to(&mut fixture, 80);
     let now = fixture.now;
     fixture.log().finish_copy().unwrap();
+    fixture
+        .directory()
+        .handle()
+        .delete_due(now.instant)
+        .unwrap();
     let later = now.instant + Duration::from_secs(3600);
     fixture.log().take_removal(later).run().unwrap();
     let names = fixture.disk.file_names(&log_path());
@@ -197,4 +202,20 @@ fn copy_stays_if_a_file_of_the_old_log_is_missing() {
     fixture.restart_clean();
     assert_eq!(fixture.log().log_end_offset(), Offset(30));
     assert_eq!(fixture.log().previous_log_bytes(), None);
+}
+
+#[test]
+fn interrupted_start_of_a_copy_is_completed() {
+    let mut fixture = flushed_log(40);
+    fixture.close_clean();
+    let marker = log_path().join("incomplete-copy");
+    fixture
+        .disk
+        .set_content(&marker, b"0\n7\nemptying\n".to_vec());
+    fixture.open();
+    assert_eq!(fixture.log().log_end_offset(), Offset::ZERO);
+    assert_eq!(read_previous(&mut fixture, 78, 1), [78]);
+    copy_up_to(&mut fixture, 2);
+    fixture.restart_clean();
+    assert_eq!(fixture.log().log_end_offset(), Offset(2));
 }

@@ -171,7 +171,15 @@ fn wrong_volumes_lose_no_record_silently() {
 
 #[test]
 fn older_copy_still_warns_after_a_run_on_an_empty_volume() {
-    History::start(5014, OLD_METADATA).run_round();
+    for seed in [0, 2, 4, 6] {
+        let mut history = History::start(seed, OLD_METADATA);
+        history.restart(|fixture, member| replace_volume(fixture, member, 1, true));
+        assert!(try_write(&mut history.fixture, u8::MAX));
+        history.acknowledged.push(u8::MAX);
+        for volume in ["/data", "/c", "/data"] {
+            history.restart(|_, _| volume);
+        }
+    }
 }
 
 #[test]
