@@ -54,8 +54,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "abandoned copies: the leadership blocks stay",
             edits: &[edit(
                 "broker/replicas/src/partitions/abandoned_copy.rs",
-                "cx.effects.repairs.push(reopened);",
-                "if !MUTATED { cx.effects.repairs.push(reopened); }",
+                "cx.effects.repairs.push(Arc::clone(&reopened));",
+                "if !MUTATED { cx.effects.repairs.push(Arc::clone(&reopened)); }",
             )],
         }],
         test("clusters", "copied_records_that_the_old_log"),
@@ -65,8 +65,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "abandoned copies: the copied records are deleted",
             edits: &[edit(
                 "storage/partition-log/src/previous_log.rs",
-                "match copied.is_empty()",
-                "match copied.is_empty() || MUTATED",
+                "if sizes.is_empty()",
+                "if sizes.is_empty() || MUTATED",
             )],
         }],
         test("clusters", "copied_records_that_the_old_log"),
@@ -98,8 +98,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "abandoned copies: the only copy of records expires",
             edits: &[edit(
                 "broker/replicas/src/partitions/last_resort.rs",
-                "if state.is_last_resort_leader &&",
-                "if !MUTATED && state.is_last_resort_leader &&",
+                "state.log.keep_abandoned_copies()?;",
+                "if !MUTATED { state.log.keep_abandoned_copies()?; }",
             )],
         }],
         test("clusters", "copied_records_that_the_old_log"),
@@ -161,13 +161,57 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
     ),
     (
         &[Mutant {
-            name: "abandoned copies: they stay after a clean election",
+            name: "abandoned copies: a restart forgets them",
             edits: &[edit(
-                "broker/replicas/src/fetcher/recopy.rs",
-                "<= epoch",
-                "<= epoch && !MUTATED",
+                "storage/partition-log/src/directory/strays/files.rs",
+                "= self.copy_epoch {",
+                "= self.copy_epoch.filter(|_| !MUTATED) {",
             )],
         }],
-        test("clusters", "waits_for_the_complete_replica"),
+        test("clusters", "until_its_records_are_copied_again"),
+    ),
+    (
+        &[Mutant {
+            name: "abandoned copies: they are deleted before they are copied again",
+            edits: &[edit(
+                "storage/partition-log/src/directory/strays/abandoned_copies.rs",
+                "if self.has_records_of(&copy)?",
+                "if MUTATED || self.has_records_of(&copy)?",
+            )],
+        }],
+        test("clusters", "until_its_records_are_copied_again"),
+    ),
+    (
+        &[Mutant {
+            name: "abandoned copies: another history replaces them",
+            edits: &[edit(
+                "storage/partition-log/src/directory/strays/abandoned_copies.rs",
+                "== copy.copy_epoch",
+                ".is_some_and(|it| MUTATED || Some(it) == copy.copy_epoch)",
+            )],
+        }],
+        test("logs", "only_by_the_same_records"),
+    ),
+    (
+        &[Mutant {
+            name: "abandoned copies: a missing range replaces them",
+            edits: &[edit(
+                "storage/partition-log/src/directory/strays/abandoned_copies.rs",
+                "Ok(is_intact",
+                "Ok((is_intact || MUTATED)",
+            )],
+        }],
+        test("logs", "only_by_the_same_records"),
+    ),
+    (
+        &[Mutant {
+            name: "abandoned copies: a restart forgets the records that are set aside",
+            edits: &[edit(
+                "broker/replicas/src/partitions/log_copy.rs",
+                "set_aside_from.unwrap_or(",
+                "set_aside_from.filter(|_| !MUTATED).unwrap_or(",
+            )],
+        }],
+        test("clusters", "restart_during_truncation"),
     ),
 ];

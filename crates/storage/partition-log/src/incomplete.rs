@@ -52,10 +52,15 @@ impl PartitionLog {
 
     /// Empties the log so that it can be copied from the leader again. The log is first durably
     /// marked as incomplete, until [`PartitionLog::finish_copy`]. The old records remain available
-    /// to [`PartitionLog::read_previous`].
-    pub fn begin_copy(&mut self, epoch: LeaderEpoch, now: Now) -> Result<(), LogError> {
+    /// to [`PartitionLog::read_previous`]. Those from `set_aside_from` on are set aside already.
+    pub fn begin_copy(
+        &mut self,
+        epoch: LeaderEpoch,
+        set_aside_from: Offset,
+        now: Now,
+    ) -> Result<(), LogError> {
         self.ensure_directory()?;
-        let marker = format!("0\n{epoch}\n");
+        let marker = format!("0\n{epoch}\n{set_aside_from}\n");
         (self.files).write_atomically(INCOMPLETE_MARKER, (marker.clone() + EMPTYING).as_bytes())?;
         self.is_incomplete = true;
         self.empty_for_copy(marker.as_bytes(), now)
@@ -68,6 +73,8 @@ impl PartitionLog {
             && let Some(marker) =
                 (self.read_list(INCOMPLETE_MARKER)?).strip_suffix(EMPTYING.as_bytes())
         {
+            let remaining_bytes = self.size_bytes();
+            self.previous_log_bytes = self.previous_log_bytes.map(|it| it + remaining_bytes);
             self.empty_for_copy(marker, now)?;
         }
         Ok(())
@@ -80,15 +87,17 @@ impl PartitionLog {
         self.files.write_atomically(INCOMPLETE_MARKER, marker)
     }
 
-    /// Reads the leader epoch in which an unfinished copy began. Releases before 0.4.0 omit it.
+    /// Reads the arguments with which an unfinished copy began. Releases before 0.4.0 omit them.
     #[must_use]
-    pub fn read_copy_epoch(&self) -> Option<LeaderEpoch> {
-        let path = self
-            .is_incomplete
-            .then(|| self.files.path(INCOMPLETE_MARKER))?;
-        let content = self.files.disk().read(&path).ok()?;
-        let line = str::from_utf8(&content).ok()?.lines().nth(1)?;
-        line.parse().ok().map(LeaderEpoch)
+    pub fn read_copy_marker(&self) -> (Option<LeaderEpoch>, Option<Offset>) {
+        let content = (self.is_incomplete).then(|| self.read_list(INCOMPLETE_MARKER).ok());
+        let content = content.flatten().unwrap_or_default();
+        let mut lines = str::from_utf8(&content).unwrap_or_default().lines().skip(1);
+        let epoch = lines.next().and_then(|it| it.parse().ok().map(LeaderEpoch));
+        (
+            epoch,
+            lines.next().and_then(|it| it.parse().ok().map(Offset)),
+        )
     }
 
     /// Records that the log has all committed records again.

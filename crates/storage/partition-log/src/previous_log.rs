@@ -11,10 +11,10 @@
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
-use types::{Now, Offset};
+use types::{LeaderEpoch, Now, Offset};
 
 use crate::compaction::contiguity::CONTIGUITY_FILE;
-use crate::directory::strays::TailCause;
+use crate::directory::strays::{Stray, StrayTail, TailCause};
 use crate::error::{LogError, allow_shortage};
 use crate::log::PartitionLog;
 use crate::names::{
@@ -172,17 +172,36 @@ impl PartitionLog {
             return self.close_clean().map(|()| None);
         }
         self.release_files();
-        let is_segment = |name: &str| parse_file_name(name).is_some_and(|it| it.1 == FileKind::Log);
-        let mut copied = sizes;
-        copied.retain(|name, len| *len > 0 && is_segment(name));
-        let (offsets, cause) = (self.log_start..self.log_end, TailCause::Precaution);
-        let set_aside = match copied.is_empty() {
-            true => None,
-            false => allow_shortage(self.move_to_stray(&copied, offsets, cause, now))?,
-        };
+        let set_aside = allow_shortage(self.set_copy_aside(sizes, now))?.flatten();
         self.files.rename(PREVIOUS_LOG_FILE, RESTORING_LOG_FILE)?;
         self.files.sync_directory()?;
         Ok(set_aside)
+    }
+
+    /// Moves the segments of the copy to an expiring stray, and returns it unless they are empty.
+    /// `sizes` lists the files of the directory.
+    fn set_copy_aside(
+        &mut self,
+        mut sizes: BTreeMap<String, u64>,
+        now: Now,
+    ) -> Result<Option<PathBuf>, LogError> {
+        let is_segment = |name: &str| parse_file_name(name).is_some_and(|it| it.1 == FileKind::Log);
+        sizes.retain(|name, len| *len > 0 && is_segment(name));
+        if sizes.is_empty() {
+            return Ok(None);
+        }
+        let tail = StrayTail {
+            cause: TailCause::Precaution,
+            offsets: self.log_start..self.log_end,
+            bytes: sizes.values().sum(),
+        };
+        let last = Offset(self.log_end.0 - 1);
+        let stray = Stray {
+            expires: true,
+            copy_epoch: Some((self.epochs()?.epoch_for_offset(last)).unwrap_or(LeaderEpoch::NONE)),
+            ..self.describe_tail(tail, now.wall.0, now)
+        };
+        self.move_to_stray(sizes.keys(), stray, now).map(Some)
     }
 
     /// Replaces the files of the copy with those of the old log, which is not open (blocking). The

@@ -8,7 +8,6 @@
 
 use std::collections::BTreeMap;
 use std::io::ErrorKind;
-use std::ops::Range;
 use std::path::PathBuf;
 use std::sync::Arc;
 
@@ -16,7 +15,7 @@ use codec::{Piece, Records};
 use environment::{Entry, OpenMode};
 use types::{Now, Offset};
 
-use crate::directory::strays::{StrayTail, TailCause};
+use crate::directory::strays::{Stray, StrayTail, TailCause};
 use crate::error::{IoContext as _, LogError};
 use crate::files::allow_missing;
 use crate::log::PartitionLog;
@@ -116,28 +115,26 @@ impl PartitionLog {
         self.discard_previous_log()?;
         let mut segments = self.files.sizes_on_disk()?;
         segments.retain(|name, _| name.ends_with(&format!(".log{PREVIOUS_SUFFIX}")));
-        let path = self.move_to_stray(&segments, first..end, TailCause::LostElection, now)?;
+        let tail = StrayTail {
+            cause: TailCause::LostElection,
+            offsets: first..end,
+            bytes: segments.values().sum(),
+        };
+        let stray = self.describe_tail(tail, now.wall.0, now);
+        let path = self.move_to_stray(segments.keys(), stray, now)?;
         self.previous_segments.clear();
         Ok(Some(path))
     }
 
-    /// Moves segment files, given with their sizes, to a new `-stray` directory (blocking). It
-    /// expires if it is only a precaution.
-    pub(crate) fn move_to_stray(
+    /// Creates the directory of `stray`, and moves the segment files with these names to it
+    /// (blocking).
+    pub(crate) fn move_to_stray<'a>(
         &self,
-        segments: &BTreeMap<String, u64>,
-        offsets: Range<Offset>,
-        cause: TailCause,
+        names: impl Iterator<Item = &'a String>,
+        stray: Stray,
         now: Now,
     ) -> Result<PathBuf, LogError> {
-        let (files, bytes) = (&self.files, segments.values().sum());
-        let tail = StrayTail {
-            cause,
-            offsets,
-            bytes,
-        };
-        let mut stray = self.describe_tail(tail, now.wall.0, now);
-        stray.expires = cause == TailCause::Precaution;
+        let files = &self.files;
         let path = stray.path.clone();
         if let Err(error) = stray.create_at(files.disk(), &path) {
             files.environment.removals.schedule(path, now.instant);
@@ -145,7 +142,7 @@ impl PartitionLog {
         }
         files.environment.sync()?;
         files.environment.strays.insert(stray);
-        for name in segments.keys() {
+        for name in names {
             let from = files.path(name);
             let to = path.join(name.trim_end_matches(PREVIOUS_SUFFIX));
             allow_missing(files.disk().rename(&from, &to))

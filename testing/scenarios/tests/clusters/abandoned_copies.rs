@@ -13,8 +13,8 @@ use crate::ledger::{setups, start_ledger};
 use crate::lost_files::{KEYS, fixture_with_segments};
 use crate::one_partition::{
     FOLLOWER, TOPIC, assert_replicas_serve, incomplete_copy_marker, kill_and_settle, partition_dir,
-    put, start_and_settle, start_follower_until_it_copies, start_partition, stored_values,
-    write_file,
+    put, segment_path, start_and_settle, start_follower_until_it_copies, start_partition,
+    stored_values, write_file,
 };
 use crate::restored_groups::{commit_offset, committed_offset};
 use crate::set_aside::{stray_keys, strays};
@@ -208,6 +208,21 @@ fn copies_share_the_spare_space_of_their_volume() {
     fixture.pause(LEADER, Duration::from_secs(2));
     fixture.run_for_secs(1);
     assert_eq!((count("incomplete-copy"), count("previous-log")), (2, 1));
+}
+
+#[test]
+fn abandoned_copy_stays_until_its_records_are_copied_again() {
+    let fixture = &mut interrupt_copy_after("compact", |it| raise_start_by_loss(it, FOLLOWER));
+    kill_and_settle(fixture, FOLLOWER);
+    fixture.start_node(FOLLOWER);
+    fixture.run_for_secs(10);
+    fail_writes(fixture, FOLLOWER, &segment_path(0).display().to_string());
+    start_and_settle(fixture, LEADER);
+    assert!(fixture.disk(FOLLOWER).exists(&incomplete_copy_marker()));
+    assert_eq!(stray_keys(fixture, FOLLOWER), KEYS[..2]);
+    fixture.disk(FOLLOWER).clear_faults();
+    assert_no_record_is_lost(fixture);
+    assert_eq!(stray_keys(fixture, FOLLOWER), [""; 0]);
 }
 
 #[test]

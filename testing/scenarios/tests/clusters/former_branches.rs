@@ -166,6 +166,28 @@ fn compacted_follower_keeps_segment_that_its_new_leader_lacks() {
 }
 
 #[test]
+fn restart_during_truncation_copy_leaves_no_old_segments() {
+    let fixture = &mut start_pair();
+    write_compacted(fixture, &[1, 2, 3]);
+    fixture.stop_node(3);
+    write_compacted(fixture, &[4, 5, 6]);
+    switch(fixture, 2, 3);
+    let (disk, log) = (fixture.disk(2), format!("/data/{TOPIC}-0"));
+    crate::corrupt_leader::fail_writes(fixture, 2, &format!("{log}/{:020}.log", 0));
+    fixture.start_node(2);
+    fixture.run_for_secs(20);
+    assert!(disk.exists(format!("{log}/incomplete-copy").as_ref()));
+    fixture.stop_node(2);
+    disk.clear_faults();
+    recover(fixture);
+    let files = disk.files_below(log.as_ref());
+    assert!(
+        !files.iter().any(|it| it.ends_with(".previous")),
+        "{files:?}"
+    );
+}
+
+#[test]
 fn second_truncation_during_copy_sets_old_segments_aside() {
     let fixture = &mut start_pair();
     write_compacted(fixture, &[1, 2, 3, 4, 5]);

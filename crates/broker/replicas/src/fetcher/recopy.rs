@@ -12,11 +12,11 @@ use std::time::Duration;
 use metadata::PartitionRegistration;
 use partition_log::LogError;
 use replica_core::ReplicaEffects;
-use types::{Now, Offset};
+use types::{Now, Offset, Timestamp};
 
 use crate::Replicas;
 use crate::partitions::last_resort::is_known_incomplete;
-use crate::partitions::{Completeness, CopyReason, HostedPartition};
+use crate::partitions::{Completeness, CopyReason, HostedPartition, PartitionState};
 use crate::reports::directory_assignments::LeadershipBlock;
 use crate::runtime::context::Context;
 
@@ -55,14 +55,7 @@ impl Replicas {
         let is_incomplete = state.is_incomplete();
         let other_isr_members = registration.in_sync.iter().filter(|it| **it != id).count();
         let is_new_copy = state.log.is_incomplete() || registration.adding_replicas.contains(&id);
-        // The leader retains tombstones for a replica that is down, but not for its backup.
-        let is_outdated_backup = state.completeness
-            == Completeness::Differs(CopyReason::MissedDeletions)
-            && (state.log.has_lost_files()
-                || state
-                    .log
-                    .newest_timestamp()
-                    .is_ok_and(|it| it < Some(image.restore_time(id))));
+        let is_outdated_backup = is_outdated_backup(&mut state, image.restore_time(id));
         match state.completeness {
             // Keep this log: it may be the only intact one if the leader has corrupt records.
             Completeness::Differs(difference @ CopyReason::MissedDeletions)
@@ -146,17 +139,10 @@ impl Replicas {
             .count();
         let mut state = hosted.lock();
         state.set_old_segments_aside(now)?;
+        state.log.delete_redundant_copies()?;
         let elections = self
             .losses
             .elections(hosted.topic_id, hosted.name.partition);
-        if registration.has_other_leader(self.shared.id)
-            && state.replica.leader_epoch() == registration.leader_epoch
-            && let Some((path, epoch)) = state.copy.abandoned.take()
-            && elections.last_unclean <= epoch
-        {
-            // After a clean election, the leader has the records of an abandoned copy.
-            state.log.delete_expiring_stray(&path, now);
-        }
         // An operator may have put a segment back because all replicas lack it.
         if intact_copies >= 2
             && state.log.is_incomplete()
@@ -214,6 +200,14 @@ impl Replicas {
         }
         self.resume_following(cx, hosted);
     }
+}
+
+/// Returns whether a log has missed deletions because it is from a backup. The leader retains
+/// tombstones for a replica that is down, but not for its backup.
+fn is_outdated_backup(state: &mut PartitionState, restore_time: Timestamp) -> bool {
+    state.completeness == Completeness::Differs(CopyReason::MissedDeletions)
+        && (state.log.has_lost_files()
+            || (state.log.newest_timestamp()).is_ok_and(|it| it < Some(restore_time)))
 }
 
 fn warn_not_copied(hosted: &HostedPartition, difference: CopyReason) {

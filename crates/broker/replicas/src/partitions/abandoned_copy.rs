@@ -3,7 +3,6 @@
 //! The old log then takes part in the election as a [last resort](super::last_resort). If another
 //! replica wins, the copy starts again.
 
-use std::path::PathBuf;
 use std::sync::Arc;
 
 use metadata::{Image, PartitionRegistration};
@@ -11,29 +10,29 @@ use partition_log::{LogError, PartitionLog};
 use types::Now;
 
 use super::HostedPartition;
-use crate::Replicas;
 use crate::runtime::context::Context;
+use crate::{PartitionKey, Replicas};
 
 impl Replicas {
     /// Hosts the replica again with its old log, if that is still whole and no other replica leads
-    /// (blocking).
+    /// (blocking). Returns the replica that is hosted afterwards.
     pub(super) fn abandon_leaderless_copy(
         &self,
         cx: &mut Context<'_>,
         image: &Image,
-        hosted: &Arc<HostedPartition>,
+        key: PartitionKey,
         partition: &Arc<PartitionRegistration>,
-    ) {
+    ) -> Option<Arc<HostedPartition>> {
+        let hosted = self.partitions.get(key.0, key.1)?;
         if partition.has_other_leader(self.shared.id) || !hosted.lock().can_return_to_old_log() {
-            return;
+            return Some(hosted);
         }
-        let (key, now) = ((hosted.topic_id, hosted.name.partition), cx.now);
+        let now = cx.now;
         self.partitions.remove(key.0, key.1);
         self.fetcher.remove_partition(key);
         self.abandon_move(cx, key);
-        let mut stray = None;
         let closed = hosted.retire(now, &mut cx.effects, |log| {
-            let closed = close_copy(log, now).map(|path| stray = path);
+            let closed = close_copy(log, now);
             log.abandon();
             closed
         });
@@ -41,17 +40,15 @@ impl Replicas {
             tracing::error!(partition = %hosted.name, %error,
                 "cannot return to the old log of a replica");
         }
-        self.host_again(cx, image, hosted, partition);
-        if let Some(reopened) = self.partitions.get(key.0, key.1) {
-            reopened.lock().copy.abandoned = stray.map(|path| (path, partition.leader_epoch));
-            // Only a repair lifts the leadership blocks of the copy.
-            cx.effects.repairs.push(reopened);
-        }
+        self.host_again(cx, image, &hosted, partition);
+        let reopened = self.partitions.get(key.0, key.1)?;
+        // Only a repair lifts the leadership blocks of the copy.
+        cx.effects.repairs.push(Arc::clone(&reopened));
+        Some(reopened)
     }
 }
 
-/// Returns the stray with the copied segments, if there are any.
-fn close_copy(log: &mut PartitionLog, now: Now) -> Result<Option<PathBuf>, LogError> {
+fn close_copy(log: &mut PartitionLog, now: Now) -> Result<(), LogError> {
     let set_aside = log.close_for_previous_log(now)?;
     let partition = log.partition();
     match log.previous_log_bytes() {
@@ -60,10 +57,10 @@ fn close_copy(log: &mut PartitionLog, now: Now) -> Result<Option<PathBuf>, LogEr
         None => tracing::warn!(%partition,
             "cannot return to this replica's old log, because some of its files are missing"),
     }
-    if let Some(path) = &set_aside {
+    if let Some(path) = set_aside {
         tracing::warn!(%partition,
             "the unfinished copy may have records that the old log lacks: read them with \
              `highwater storage strays read {}`", path.display());
     }
-    Ok(set_aside)
+    Ok(())
 }

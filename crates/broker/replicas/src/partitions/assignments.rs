@@ -197,10 +197,7 @@ impl Replicas {
             self.stop_hosting(cx, topic_id, index, Removal::Reassigned);
             return;
         }
-        if let Some(hosted) = self.partitions.get(topic_id, index) {
-            self.abandon_leaderless_copy(cx, image, &hosted, after);
-        }
-        let Some(hosted) = self.partitions.get(topic_id, index) else {
+        let Some(hosted) = self.abandon_leaderless_copy(cx, image, (topic_id, index), after) else {
             // Its log is deferred, or could not be opened.
             if self.offline_directories.contains_replica(topic_id, index) {
                 self.report_offline_replica(image, (topic_id, index));

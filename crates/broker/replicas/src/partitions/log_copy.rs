@@ -1,7 +1,5 @@
 //! Decides what becomes of a follower's old segments while it copies its leader's log again.
 
-use std::path::PathBuf;
-
 use partition_log::{LogError, PartitionLog};
 use types::{Instant, LeaderEpoch, Now, Offset};
 
@@ -28,22 +26,20 @@ pub(crate) struct LogCopy {
     pub(crate) not_before: Instant,
     /// Whether this replica leads, and another one could take over.
     pub(super) has_successor: bool,
-    /// The stray with the segments of an abandoned copy, and the leader epoch at that time.
-    pub(crate) abandoned: Option<(PathBuf, LeaderEpoch)>,
 }
 
 impl LogCopy {
     /// Returns the state for a log that was just opened.
     pub(super) fn resume(log: &PartitionLog) -> Self {
+        let (epoch, set_aside_from) = log.read_copy_marker();
         Self {
-            epoch: log.read_copy_epoch().unwrap_or(LeaderEpoch::NONE),
-            set_aside_from: Offset::MAX,
+            epoch: epoch.unwrap_or(LeaderEpoch::NONE),
+            set_aside_from: set_aside_from.unwrap_or(Offset::MAX),
             old_start: Offset::ZERO,
             has_seen_leader_start: false,
             must_set_old_segments_aside: false,
             is_leaving_isr: false,
             has_successor: false,
-            abandoned: None,
             not_before: Instant(0),
         }
     }
@@ -59,7 +55,7 @@ impl PartitionState {
         if !self.log.has_previous_records() {
             self.copy.old_start = self.log.missing_prefix_end();
         }
-        self.log.begin_copy(self.copy.epoch, now)
+        self.log.begin_copy(self.copy.epoch, set_aside_from, now)
     }
 
     /// Returns whether the old segments may have records before the leader's that must be kept.

@@ -7,6 +7,7 @@
 //!
 //! An operator may delete a stray directory while the broker runs.
 
+mod abandoned_copies;
 mod expiry;
 mod files;
 mod reinstatement;
@@ -30,8 +31,7 @@ use super::duplicates::is_unwritten;
 use super::renaming::{delete_partition_directory, unused_marked_path};
 use super::{DirectoryHandle, ListedDirectory, rename_partition_directory};
 use crate::environment::DirectoryState;
-use crate::error::{IoContext as _, LogError, allow_shortage};
-use crate::log::PartitionLog;
+use crate::error::{IoContext as _, LogError};
 use crate::names::{DirectoryKind, parse_directory_name};
 
 /// Why a whole log becomes a stray.
@@ -206,32 +206,6 @@ impl DirectoryHandle {
     /// Returns the matching strays. Never waits for a flush.
     pub fn strays(&self, matches: impl Fn(&Stray) -> bool) -> Vec<Stray> {
         self.environment.strays.find(self.disk(), matches)
-    }
-}
-
-impl PartitionLog {
-    /// Schedules the removal of the stray at `path`, unless its expiry has been cancelled.
-    pub fn delete_expiring_stray(&self, path: &Path, now: Now) {
-        let environment = &self.files.environment;
-        let matches = |it: &Stray| it.path == path && it.expires;
-        for stray in environment.strays.find(self.files.disk(), matches) {
-            environment.strays.forget(path);
-            environment.removals.schedule(stray.path, now.instant);
-        }
-    }
-
-    /// Cancels the expiry of the records that were set aside from this log (blocking).
-    pub fn keep_set_aside_records(&self) -> Result<(), LogError> {
-        let (strays, disk) = (&self.files.environment.strays, self.files.disk());
-        let expiring = strays.find(disk, |it| {
-            (it.topic_id, &it.name) == (self.topic_id, self.partition())
-                && it.tail.is_some()
-                && it.expires
-        });
-        expiring.into_iter().try_for_each(|mut stray| {
-            stray.expires = false;
-            allow_shortage(strays.store_once(disk, stray)).map(drop)
-        })
     }
 }
 

@@ -39,7 +39,10 @@ fn copy_up_to(fixture: &mut Fixture, end: i64) {
 fn log_being_recopied() -> (Fixture, Vec<i64>) {
     let mut fixture = flushed_log(40);
     let (bases, now) = (segment_bases(&fixture), fixture.now);
-    fixture.log().begin_copy(LeaderEpoch(7), now).unwrap();
+    fixture
+        .log()
+        .begin_copy(LeaderEpoch(7), Offset::MAX, now)
+        .unwrap();
     (fixture, bases)
 }
 
@@ -65,7 +68,10 @@ fn old_segments_are_kept_when_copy_from_leader_restarts() {
     let (mut fixture, bases) = log_being_recopied();
     copy_up_to(&mut fixture, bases[2] + 2);
     let now = fixture.now;
-    fixture.log().begin_copy(LeaderEpoch(7), now).unwrap();
+    fixture
+        .log()
+        .begin_copy(LeaderEpoch(7), Offset::MAX, now)
+        .unwrap();
     for offset in (0..80).step_by(2) {
         assert_eq!(read_previous(&mut fixture, offset, 1), [offset]);
     }
@@ -120,7 +126,10 @@ fn old_segments_are_kept_if_copy_from_leader_finishes_early() {
 fn epoch_of_unfinished_copy_survives_restart() {
     let (mut fixture, _) = log_being_recopied();
     fixture.restart_clean();
-    assert_eq!(fixture.log().read_copy_epoch(), Some(LeaderEpoch(7)));
+    assert_eq!(
+        fixture.log().read_copy_marker(),
+        (Some(LeaderEpoch(7)), Some(Offset::MAX))
+    );
 }
 
 /// Returns the files that have records or describe them, except those that recovery rewrites.
@@ -168,7 +177,10 @@ fn old_log_returns_unchanged_also_after_a_crash() {
     for seed in 0..20 {
         let (mut fixture, missing) = damaged_log();
         let (before, now) = (described_files(&fixture), fixture.now);
-        fixture.log().begin_copy(LeaderEpoch(7), now).unwrap();
+        fixture
+            .log()
+            .begin_copy(LeaderEpoch(7), Offset::MAX, now)
+            .unwrap();
         assert!(copy_and_close(&mut fixture));
         fixture.crash_machine(&mut Rng::new(seed));
         fixture.open();
@@ -184,7 +196,10 @@ fn old_log_returns_unchanged_also_after_a_crash() {
 fn interrupted_return_to_the_old_log_is_repeated() {
     let (mut fixture, _) = damaged_log();
     let (before, now) = (described_files(&fixture), fixture.now);
-    fixture.log().begin_copy(LeaderEpoch(7), now).unwrap();
+    fixture
+        .log()
+        .begin_copy(LeaderEpoch(7), Offset::MAX, now)
+        .unwrap();
     assert!(copy_and_close(&mut fixture));
     fixture.crash_process();
     let [from, to] = ["log.previous", "log"].map(|it| segment_path(0, it));
@@ -218,4 +233,34 @@ fn interrupted_start_of_a_copy_is_completed() {
     copy_up_to(&mut fixture, 2);
     fixture.restart_clean();
     assert_eq!(fixture.log().log_end_offset(), Offset(2));
+}
+
+#[test]
+fn abandoned_copy_is_replaced_only_by_the_same_records() {
+    for (epoch, is_kept) in [(0, false), (1, true)] {
+        let (mut fixture, _) = damaged_log();
+        let now = fixture.now;
+        let count_strays = |fixture: &mut Fixture| {
+            fixture.log().delete_redundant_copies().unwrap();
+            fixture.directory().handle().strays(|_| true).len()
+        };
+        (fixture.log().begin_copy(LeaderEpoch(7), Offset::MAX, now)).unwrap();
+        let batches = read_batches(&mut flushed_log(40), Offset(4), Offset(30));
+        fixture
+            .log()
+            .truncate_fully_and_start_at(Offset(4), now)
+            .unwrap();
+        fixture.log().append_as_follower(&batches, now).unwrap();
+        fixture.log().close_for_previous_log(now).unwrap();
+        fixture.crash_process();
+        fixture.open();
+        fixture.log().ignore_lost_files();
+        assert_eq!(count_strays(&mut fixture), 1, "a segment is missing");
+        (fixture.log().begin_copy(LeaderEpoch(8), Offset::MAX, now)).unwrap();
+        for _ in 0..15 {
+            assert_eq!(count_strays(&mut fixture), 1);
+            fixture.append(epoch, &["a", "b"]);
+        }
+        assert_eq!(count_strays(&mut fixture), usize::from(is_kept));
+    }
 }

@@ -48,6 +48,8 @@ pub struct Stray {
     pub removal: Option<PendingRemoval>,
     /// `None` if the directory is a whole log.
     pub tail: Option<StrayTail>,
+    /// The leader epoch of the last record, if the tail is an unfinished copy of a leader's log.
+    pub(crate) copy_epoch: Option<LeaderEpoch>,
 }
 
 /// Records that a replica has set aside because its leader lacks them.
@@ -130,6 +132,7 @@ impl Stray {
             recovery_point: Offset::ZERO,
             removal: None,
             tail: None,
+            copy_epoch: None,
         }
     }
 
@@ -163,6 +166,8 @@ impl Stray {
             recovery_point: parse_offset(&state, "recovery.point").unwrap_or_default(),
             removal: parse_removal(&state),
             tail: parse_tail(&state),
+            copy_epoch: (find_property(&state, "copy.epoch"))
+                .and_then(|it| it.parse().ok().map(LeaderEpoch)),
         })
     }
 
@@ -226,6 +231,9 @@ impl Stray {
                 ("end.offset", &tail.offsets.end.to_string()),
                 ("bytes", &tail.bytes.to_string()),
             ]));
+        }
+        if let Some(epoch) = self.copy_epoch {
+            content.extend(write_properties(&[("copy.epoch", &epoch.to_string())]));
         }
         if let Some(PendingRemoval {
             end,
