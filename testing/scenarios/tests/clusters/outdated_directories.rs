@@ -176,18 +176,22 @@ fn copies_that_are_restored_in_place_wait() {
 
 #[test]
 fn marker_shows_replaced_files_until_logs_are_recovered() {
-    let fixture = &mut start_ledger(1, setups().next().unwrap(), "");
-    fixture.stop_node(1);
-    let disk = fixture.disk(1);
-    disk.remove_file("/data/recovery-point-offset-checkpoint".as_ref())
-        .unwrap();
-    fixture.start_node(1);
-    let changed = fixture.poll(Duration::from_micros(20), Duration::from_secs(30), |_| {
-        let marker = disk.read("/data/.highwater-running".as_ref()).unwrap();
-        !String::from_utf8_lossy(&marker).contains("epoch=-2")
-    });
-    assert!(changed.is_some());
-    assert!(!fixture.broker(1).replica_views().is_empty());
+    // The order of the registration and the first metadata varies.
+    for (seed, setup) in (1..6).flat_map(|seed| setups().step_by(2).map(move |it| (seed, it))) {
+        let fixture = &mut start_ledger(seed, setup, "");
+        fixture.stop_node(1);
+        let disk = fixture.disk(1);
+        disk.remove_file("/data/recovery-point-offset-checkpoint".as_ref())
+            .unwrap();
+        fixture.run_for_secs(15);
+        fixture.start_node(1);
+        let changed = fixture.poll(Duration::from_micros(20), Duration::from_secs(30), |_| {
+            let marker = disk.read("/data/.highwater-running".as_ref()).unwrap();
+            !String::from_utf8_lossy(&marker).contains("epoch=-2")
+        });
+        assert!(changed.is_some());
+        assert!(!fixture.broker(1).replica_views().is_empty());
+    }
 }
 
 #[test]
