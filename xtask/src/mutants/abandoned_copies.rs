@@ -95,17 +95,6 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
     ),
     (
         &[Mutant {
-            name: "abandoned copies: the only copy of records expires",
-            edits: &[edit(
-                "broker/replicas/src/partitions/last_resort.rs",
-                "state.log.keep_abandoned_copies()?;",
-                "if !MUTATED { state.log.keep_abandoned_copies()?; }",
-            )],
-        }],
-        test("clusters", "copied_records_that_the_old_log"),
-    ),
-    (
-        &[Mutant {
             name: "abandoned copies: a tiered log loses its local records",
             edits: &[edit(
                 "storage/partition-log/src/previous_segments.rs",
@@ -125,17 +114,6 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             )],
         }],
         test("clusters", "log_that_declines_to_lead"),
-    ),
-    (
-        &[Mutant {
-            name: "abandoned copies: old records count as copied after a crash",
-            edits: &[edit(
-                "storage/partition-log/src/incomplete.rs",
-                "self.empty_for_copy(marker, now)?;",
-                "if !MUTATED { self.empty_for_copy(marker, now)?; }",
-            )],
-        }],
-        test("logs", "interrupted_start_of_a_copy"),
     ),
     (
         &[Mutant {
@@ -194,17 +172,6 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
     ),
     (
         &[Mutant {
-            name: "abandoned copies: a missing range replaces them",
-            edits: &[edit(
-                "storage/partition-log/src/directory/strays/abandoned_copies.rs",
-                "Ok(is_intact",
-                "Ok((is_intact || MUTATED)",
-            )],
-        }],
-        test("logs", "only_by_the_same_records"),
-    ),
-    (
-        &[Mutant {
             name: "abandoned copies: a restart forgets the records that are set aside",
             edits: &[edit(
                 "broker/replicas/src/partitions/log_copy.rs",
@@ -213,5 +180,71 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             )],
         }],
         test("clusters", "restart_during_truncation"),
+    ),
+    (
+        &[Mutant {
+            name: "abandoned copies: the only copy of records expires",
+            edits: &[edit(
+                "broker/replicas/src/partitions/abandoned_copy.rs",
+                "let expires = ",
+                "let expires = MUTATED || ",
+            )],
+        }],
+        test("clusters", "copied_records_that_the_old_log"),
+    ),
+    (
+        &[Mutant {
+            name: "abandoned copies: the old log replaces them",
+            edits: &[edit(
+                "storage/partition-log/src/directory/strays/abandoned_copies.rs",
+                "if !self.is_incomplete",
+                "if !self.is_incomplete && !MUTATED",
+            )],
+        }],
+        test("logs", "only_by_the_same_records"),
+    ),
+    (
+        &[Mutant {
+            name: "abandoned copies: old records count as copied after a crash",
+            edits: &[edit(
+                "storage/partition-log/src/open.rs",
+                "if listing.has(EMPTYING_MARKER)",
+                "if listing.has(EMPTYING_MARKER) && !MUTATED",
+            )],
+        }],
+        test("logs", "interrupted_start_of_a_copy"),
+    ),
+    (
+        &[Mutant {
+            name: "abandoned copies: the old log has no high watermark",
+            edits: &[edit(
+                "storage/partition-log/src/previous_log.rs",
+                "(partition, saved.high_watermark)",
+                "(partition, if MUTATED { Offset::ZERO } else { saved.high_watermark })",
+            )],
+        }],
+        test("clusters", "keeps_its_high_watermark"),
+    ),
+    (
+        &[Mutant {
+            name: "abandoned copies: the old log undoes a deletion",
+            edits: &[edit(
+                "broker/replicas/src/partitions/abandoned_copy.rs",
+                "log.starts_after_deletion()",
+                "(!MUTATED && log.starts_after_deletion())",
+            )],
+        }],
+        test("clusters", "adopts_the_start_of_the_copy"),
+    ),
+    (
+        &[Mutant {
+            name: "abandoned copies: the old log of a stray cannot be read",
+            edits: &[edit(
+                "storage/partition-log/src/directory/strays/files.rs",
+                ".chain(previous)",
+                ".chain(previous.filter(|_| !MUTATED))",
+            )],
+        }],
+        test("logs", "includes_the_old_log"),
     ),
 ];

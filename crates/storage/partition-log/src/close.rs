@@ -36,12 +36,18 @@ impl PartitionLog {
     ///
     /// After an error, the log does not count as cleanly closed.
     pub fn close_clean(&mut self) -> Result<(), LogError> {
+        self.flush_all_state()?;
+        self.finish_close();
+        Ok(())
+    }
+
+    /// Writes all in-memory state, and flushes the log (blocking).
+    pub(crate) fn flush_all_state(&mut self) -> Result<(), LogError> {
         self.prepare_close()?;
         flush_list(self.save_final_segment_list()?)?;
         if self.exists && self.has_unflushed_state() {
             self.flush_blocking()?;
         }
-        self.finish_close();
         Ok(())
     }
 

@@ -7,15 +7,12 @@ use crate::compaction::former_policy::CompactionHistory;
 use crate::error::{IoContext as _, LogError, allow_shortage};
 use crate::log::PartitionLog;
 use crate::names::{
-    FORMER_COMPACTION_MARKER, INCOMPLETE_MARKER, LOST_FILES_MARKER, OLDER_SEGMENT_MARKER,
-    REMOTE_RECORDS_MARKER, START_ADVANCED_MARKER,
+    EMPTYING_MARKER, FORMER_COMPACTION_MARKER, INCOMPLETE_MARKER, LOST_FILES_MARKER,
+    OLDER_SEGMENT_MARKER, REMOTE_RECORDS_MARKER, START_ADVANCED_MARKER,
 };
 
 /// The content of the `lost-files` marker for [`LostFiles::OtherTopic`].
 const OTHER_TOPIC: &[u8] = b"0\nother-topic\n";
-
-/// The last line of the `incomplete-copy` marker while the log may still have its old records.
-const EMPTYING: &str = "emptying\n";
 
 /// The state of a log's `lost-files` marker.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -47,7 +44,7 @@ impl PartitionLog {
         if exists(FORMER_COMPACTION_MARKER) {
             self.compaction_history = CompactionHistory::Marked;
         }
-        self.load_previous_segments(entries);
+        self.load_previous_segments(entries.iter().map(|it| (&it.name, &it.len)));
     }
 
     /// Empties the log so that it can be copied from the leader again. The log is first durably
@@ -60,31 +57,24 @@ impl PartitionLog {
         now: Now,
     ) -> Result<(), LogError> {
         self.ensure_directory()?;
+        self.write_marker(EMPTYING_MARKER)?;
         let marker = format!("0\n{epoch}\n{set_aside_from}\n");
-        (self.files).write_atomically(INCOMPLETE_MARKER, (marker.clone() + EMPTYING).as_bytes())?;
+        (self.files).write_atomically(INCOMPLETE_MARKER, marker.as_bytes())?;
         self.is_incomplete = true;
-        self.empty_for_copy(marker.as_bytes(), now)
+        self.finish_emptying(now)
     }
 
-    /// Completes an interrupted [`Self::begin_copy`]. Otherwise the remaining old records would
-    /// count as copied from the leader.
-    pub(crate) fn resume_emptying(&mut self, now: Now) -> Result<(), LogError> {
-        if self.is_incomplete
-            && let Some(marker) =
-                (self.read_list(INCOMPLETE_MARKER)?).strip_suffix(EMPTYING.as_bytes())
-        {
-            let remaining_bytes = self.size_bytes();
-            self.previous_log_bytes = self.previous_log_bytes.map(|it| it + remaining_bytes);
-            self.empty_for_copy(marker, now)?;
+    /// Empties the log for its copy. An open repeats this after a crash, because the remaining old
+    /// records would otherwise count as copied from the leader.
+    pub(crate) fn finish_emptying(&mut self, now: Now) -> Result<(), LogError> {
+        if self.is_incomplete {
+            let keep_below = self.begin_keeping_segments()?;
+            self.reset_log(Offset::ZERO, keep_below, now)?;
+            self.files.sync_directory()?;
+            self.load_previous_segments(&self.files.sizes_on_disk()?);
         }
-        Ok(())
-    }
-
-    fn empty_for_copy(&mut self, marker: &[u8], now: Now) -> Result<(), LogError> {
-        let keep_below = self.begin_keeping_segments()?;
-        self.reset_log(Offset::ZERO, keep_below, now)?;
-        self.files.sync_directory()?;
-        self.files.write_atomically(INCOMPLETE_MARKER, marker)
+        self.files.remove(EMPTYING_MARKER)?;
+        self.files.sync_directory()
     }
 
     /// Reads the arguments with which an unfinished copy began. Releases before 0.4.0 omit them.

@@ -12,8 +12,8 @@ use crate::error::{IoContext as _, LogError};
 use crate::log::PartitionLog;
 use crate::lost_segments::{find_deleted_files, find_possibly_lost_segments};
 use crate::names::{
-    CLEANED_SUFFIX, DELETED_SUFFIX, FileKind, INTACT_LIST_FILE, REMOTE_RECORDS_MARKER,
-    SEGMENT_LIST_FILE, SWAP_SUFFIX, TEMPORARY_SUFFIX, file_name, file_path, parse_file_name,
+    CLEANED_SUFFIX, DELETED_SUFFIX, FILES_THAT_KAFKA_REMOVES, FileKind, REMOTE_RECORDS_MARKER,
+    SWAP_SUFFIX, TEMPORARY_SUFFIX, file_name, file_path, parse_file_name,
 };
 use crate::owner_marker;
 use crate::scan::BatchScan;
@@ -89,7 +89,7 @@ impl PartitionLog {
             .iter()
             .any(|suffix| entry.name.ends_with(suffix))
                 && !entry.name.contains(".checkpoint")
-                && ![SEGMENT_LIST_FILE, INTACT_LIST_FILE].contains(&entry.name.as_str())
+                && !FILES_THAT_KAFKA_REMOVES.contains(&entry.name.as_str())
                 && ActiveMarker::parse(entry).is_none()
         };
         if !entries.iter().any(unfinished) {

@@ -24,8 +24,8 @@ use crate::directory::DirectoryHandle;
 use crate::error::{IoContext, LogError};
 use crate::log::PartitionLog;
 use crate::names::{
-    CLEANED_SUFFIX, DELETED_SUFFIX, FileKind, PARTITION_METADATA, SWAP_SUFFIX, TEMPORARY_SUFFIX,
-    file_name,
+    CLEANED_SUFFIX, DELETED_SUFFIX, FileKind, PARTITION_METADATA, PREVIOUS_LOG_FILE, SWAP_SUFFIX,
+    TEMPORARY_SUFFIX, file_name,
 };
 
 /// The switch may always copy this many bytes under the partition lock.
@@ -225,8 +225,11 @@ impl PartitionLog {
             SWAP_SUFFIX,
             TEMPORARY_SUFFIX,
         ];
+        let is_transient = |name: &str| {
+            name != PREVIOUS_LOG_FILE && transient.iter().any(|suffix| name.ends_with(suffix))
+        };
         let mut sizes: BTreeMap<_, _> = (entries.into_iter())
-            .filter(|it| !it.is_dir && !transient.iter().any(|suffix| it.name.ends_with(suffix)))
+            .filter(|it| !it.is_dir && !is_transient(&it.name))
             .map(|it| (it.name, it.len))
             .collect();
         // The copy has had this file since it was created.

@@ -96,10 +96,21 @@ pub(crate) const REMOTE_SEGMENTS_FILE: &str = "remote-segments";
 pub(crate) const LOST_FILES_MARKER: &str = "lost-files";
 /// Exists beside that marker while a compacted segment may have keys that were deleted.
 pub(crate) const OLDER_SEGMENT_MARKER: &str = "older-segment";
-/// Describes the log from before an unfinished copy. Kafka ignores it.
-pub(crate) const PREVIOUS_LOG_FILE: &str = "previous-log";
+/// Exists until a log has been emptied for a copy.
+pub(crate) const EMPTYING_MARKER: &str = "emptying-log.deleted";
+/// Describes the log from before an unfinished copy.
+pub(crate) const PREVIOUS_LOG_FILE: &str = "previous-log.deleted";
 /// The name of that file while the old log replaces the copy.
-pub(crate) const RESTORING_LOG_FILE: &str = "restoring-log";
+pub(crate) const RESTORING_LOG_FILE: &str = "restoring-log.deleted";
+/// The files that are in use despite their suffix. It makes Kafka and earlier releases remove them,
+/// which would otherwise leave them outdated.
+pub(crate) const FILES_THAT_KAFKA_REMOVES: [&str; 5] = [
+    SEGMENT_LIST_FILE,
+    INTACT_LIST_FILE,
+    EMPTYING_MARKER,
+    PREVIOUS_LOG_FILE,
+    RESTORING_LOG_FILE,
+];
 
 /// Returns whether a file has the records of a log or describes them, unlike one that identifies
 /// the directory or awaits its removal.

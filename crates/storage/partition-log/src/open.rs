@@ -16,8 +16,9 @@ use crate::files::LogFiles;
 use crate::listing::DirectoryListing;
 use crate::log::{AppendState, PartitionLog};
 use crate::names::{
-    CHANGED_FILES_MARKER, CORRUPT_RANGES_FILE, FileKind, LOST_FILES_MARKER, NEEDS_RECOVERY_MARKER,
-    RESTORING_LOG_FILE, SKIPPED_GAPS_FILE, file_name, parse_file_name,
+    CHANGED_FILES_MARKER, CORRUPT_RANGES_FILE, EMPTYING_MARKER, FileKind, LOST_FILES_MARKER,
+    NEEDS_RECOVERY_MARKER, PREVIOUS_LOG_FILE, PREVIOUS_SUFFIX, RESTORING_LOG_FILE,
+    SKIPPED_GAPS_FILE, file_name, parse_file_name,
 };
 use crate::recovery::Recovery;
 use crate::scan::HeaderScan;
@@ -168,9 +169,11 @@ impl PartitionLog {
                 self.files.remove(marker)?;
             }
         }
-        if !self.is_incomplete {
-            // An earlier release may have finished the copy.
-            self.discard_previous_log()?;
+        let has_previous_files =
+            (listing.entries.iter()).any(|it| it.name.ends_with(PREVIOUS_SUFFIX));
+        if has_previous_files && !(self.is_incomplete && listing.has(PREVIOUS_LOG_FILE)) {
+            // Kafka or an earlier release has used the log since its copy began.
+            self.remove_saved_log()?;
         }
         if has_lost_indexes {
             self.try_rebuild_indexes()?;
@@ -183,7 +186,10 @@ impl PartitionLog {
             self.truncate_missing_suffix(end, now)?;
         }
         self.reconcile_cleaned_end()?;
-        self.resume_emptying(now)
+        if listing.has(EMPTYING_MARKER) {
+            self.finish_emptying(now)?;
+        }
+        Ok(())
     }
 
     /// Loads the segments and markers, and returns the files that have no matching `.log` file.

@@ -4,9 +4,9 @@
 //! could lack keys, or have aborted records without their markers.
 //!
 //! The segments, indexes and snapshots get the suffix of [previous
-//! segments](crate::previous_segments). The file `previous-log` lists them, and contains the log's
-//! small files and checkpoint entries. Renaming it to `restoring-log` commits the return, which the
-//! next open of the log performs, and repeats after a crash.
+//! segments](crate::previous_segments). [`PREVIOUS_LOG_FILE`] lists them, and contains the log's
+//! small files and checkpoint entries. Renaming it to [`RESTORING_LOG_FILE`] commits the return,
+//! which the next open of the log performs, and repeats after a crash.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -22,11 +22,11 @@ use crate::names::{
     RESTORING_LOG_FILE, describes_records, parse_file_name,
 };
 
-/// The content of `previous-log`.
+/// The content of [`PREVIOUS_LOG_FILE`].
 #[derive(PartialEq, Eq, Debug)]
 struct SavedLog {
     start: Offset,
-    recovery_point: Offset,
+    high_watermark: Offset,
     end: Offset,
     /// The entry of the cleaner's checkpoint, or `NONE`.
     cleaner_offset: Offset,
@@ -38,13 +38,13 @@ impl SavedLog {
     fn encode(&self) -> Vec<u8> {
         let Self {
             start,
-            recovery_point,
+            high_watermark,
             end,
             cleaner_offset,
             files,
         } = self;
         let mut bytes =
-            format!("0\n{start} {recovery_point} {end} {cleaner_offset}\n").into_bytes();
+            format!("0\n{start} {high_watermark} {end} {cleaner_offset}\n").into_bytes();
         for (name, content) in files {
             let len = content.as_ref().map(|it| format!(" {}", it.len()));
             bytes.extend(format!("{name}{}\n", len.unwrap_or_default()).bytes());
@@ -59,7 +59,7 @@ impl SavedLog {
         let mut offset = || offsets.next()?.parse().ok().map(Offset);
         let mut saved = Self {
             start: offset()?,
-            recovery_point: offset()?,
+            high_watermark: offset()?,
             end: offset()?,
             cleaner_offset: offset()?,
             files: BTreeMap::new(),
@@ -102,11 +102,10 @@ impl PartitionLog {
     /// Saves everything except the segments, which the caller must keep next (blocking). Does
     /// nothing if there is no space.
     pub(crate) fn save_previous_log(&mut self) -> Result<(), LogError> {
-        self.discard_previous_log()?;
+        self.remove_saved_log()?;
         let Some(saved) = allow_shortage(self.write_previous_log())? else {
             return Ok(());
         };
-        self.previous_log_bytes = Some(self.size_bytes());
         for name in saved.renamed_files() {
             if let Some((base, kind)) = parse_file_name(name).filter(|it| it.1 != FileKind::Log) {
                 self.files.release(base, kind);
@@ -117,7 +116,7 @@ impl PartitionLog {
     }
 
     fn write_previous_log(&mut self) -> Result<SavedLog, LogError> {
-        self.release_memory()?;
+        self.flush_all_state()?;
         let mut files = BTreeMap::new();
         for (name, len) in self.files.sizes_on_disk()? {
             let content = match parse_file_name(&name) {
@@ -128,10 +127,11 @@ impl PartitionLog {
             };
             files.insert(name, content);
         }
+        let offsets = self.files.environment.log_offsets(self.partition());
         let cleaner_offsets = &self.files.environment.cleaner_offsets;
         let saved = SavedLog {
             start: self.log_start_offset(),
-            recovery_point: self.recovery_point,
+            high_watermark: offsets.high_watermark.unwrap_or_default(),
             end: self.log_end,
             cleaner_offset: (cleaner_offsets.get(self.partition())).unwrap_or(Offset::NONE),
             files,
@@ -142,9 +142,14 @@ impl PartitionLog {
 
     /// Gives up the return to the old log, so that its segments can be deleted one by one.
     pub fn discard_previous_log(&mut self) -> Result<(), LogError> {
-        if self.previous_log_bytes.is_none() {
-            return Ok(());
+        match self.previous_log_bytes {
+            Some(_) => self.remove_saved_log(),
+            None => Ok(()),
         }
+    }
+
+    /// Removes the files that [`Self::save_previous_log`] has created.
+    pub(crate) fn remove_saved_log(&mut self) -> Result<(), LogError> {
         for name in self.files.sizes_on_disk()?.keys() {
             let file = name.strip_suffix(PREVIOUS_SUFFIX).and_then(parse_file_name);
             if file.is_some_and(|(_, kind)| kind != FileKind::Log) {
@@ -157,10 +162,15 @@ impl PartitionLog {
     }
 
     /// Closes an unfinished copy, so that the next open finds the old log instead (blocking).
-    /// Returns the directory to which the copied segments were moved, if there were any.
+    /// Returns the directory to which the copied segments were moved, if there were any. It
+    /// `expires`, or else stays until a later copy has its records.
     ///
     /// The copy stays if a file of the old log is missing.
-    pub fn close_for_previous_log(&mut self, now: Now) -> Result<Option<PathBuf>, LogError> {
+    pub fn close_for_previous_log(
+        &mut self,
+        expires: bool,
+        now: Now,
+    ) -> Result<Option<PathBuf>, LogError> {
         allow_shortage(self.remove_torn_write())?;
         let sizes = self.files.sizes_on_disk()?;
         let is_whole = SavedLog::decode(&self.read_list(PREVIOUS_LOG_FILE)?).is_some_and(|saved| {
@@ -172,17 +182,18 @@ impl PartitionLog {
             return self.close_clean().map(|()| None);
         }
         self.release_files();
-        let set_aside = allow_shortage(self.set_copy_aside(sizes, now))?.flatten();
+        let set_aside = allow_shortage(self.set_copy_aside(sizes, expires, now))?.flatten();
         self.files.rename(PREVIOUS_LOG_FILE, RESTORING_LOG_FILE)?;
         self.files.sync_directory()?;
         Ok(set_aside)
     }
 
-    /// Moves the segments of the copy to an expiring stray, and returns it unless they are empty.
+    /// Moves the segments of the copy to a stray, and returns it unless they are empty.
     /// `sizes` lists the files of the directory.
     fn set_copy_aside(
         &mut self,
         mut sizes: BTreeMap<String, u64>,
+        expires: bool,
         now: Now,
     ) -> Result<Option<PathBuf>, LogError> {
         let is_segment = |name: &str| parse_file_name(name).is_some_and(|it| it.1 == FileKind::Log);
@@ -197,7 +208,7 @@ impl PartitionLog {
         };
         let last = Offset(self.log_end.0 - 1);
         let stray = Stray {
-            expires: true,
+            expires,
             copy_epoch: Some((self.epochs()?.epoch_for_offset(last)).unwrap_or(LeaderEpoch::NONE)),
             ..self.describe_tail(tail, now.wall.0, now)
         };
@@ -233,7 +244,8 @@ impl PartitionLog {
         environment.forget_checkpoints(partition)?;
         let cleaned = Some(saved.cleaner_offset).filter(|it| *it != Offset::NONE);
         (environment.cleaner_offsets).update(environment, partition, |_| cleaned)?;
-        environment.require_recovery(partition, Some(saved.start), saved.recovery_point);
+        environment.require_recovery(partition, Some(saved.start), saved.end);
+        environment.restore_high_watermark(partition, saved.high_watermark)?;
         environment.write_checkpoints()?;
         self.files.sync_directory()?;
         self.files.remove(RESTORING_LOG_FILE)?;
@@ -254,7 +266,7 @@ mod tests {
         ];
         let saved = SavedLog {
             start: Offset(8),
-            recovery_point: Offset(9),
+            high_watermark: Offset(9),
             end: Offset(10),
             cleaner_offset: Offset::NONE,
             files: files.map(|(name, it)| (name.to_owned(), it)).into(),

@@ -12,7 +12,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use codec::{Piece, Records};
-use environment::{Entry, OpenMode};
+use environment::OpenMode;
 use types::{Now, Offset};
 
 use crate::directory::strays::{Stray, StrayTail, TailCause};
@@ -28,14 +28,23 @@ fn log_name(base: Offset, suffix: &str) -> String {
     file_name(base, FileKind::Log) + suffix
 }
 
+/// Returns the base offset in the name of a previous segment.
+pub(crate) fn parse_previous_segment(name: &str) -> Option<Offset> {
+    let (base, kind) = parse_file_name(name.strip_suffix(PREVIOUS_SUFFIX)?)?;
+    (kind == FileKind::Log).then_some(base)
+}
+
 impl PartitionLog {
-    pub(crate) fn load_previous_segments(&mut self, entries: &[Entry]) {
-        let segments = entries.iter().filter_map(|it| {
-            let (base, kind) = parse_file_name(it.name.strip_suffix(PREVIOUS_SUFFIX)?)?;
-            (kind == FileKind::Log).then_some((base, it.len))
-        });
-        let sizes = BTreeMap::from_iter(segments);
-        let is_saved = entries.iter().any(|it| it.name == PREVIOUS_LOG_FILE);
+    /// Finds the previous segments among the names and sizes of the log's files.
+    pub(crate) fn load_previous_segments<'a>(
+        &mut self,
+        files: impl IntoIterator<Item = (&'a String, &'a u64)>,
+    ) {
+        let (mut sizes, mut is_saved) = (BTreeMap::new(), false);
+        for (name, len) in files {
+            is_saved |= name == PREVIOUS_LOG_FILE;
+            sizes.extend(parse_previous_segment(name).map(|base| (base, *len)));
+        }
         self.previous_log_bytes = is_saved.then(|| sizes.values().sum());
         self.previous_segments = sizes.into_keys().collect();
     }
@@ -114,7 +123,7 @@ impl PartitionLog {
         };
         self.discard_previous_log()?;
         let mut segments = self.files.sizes_on_disk()?;
-        segments.retain(|name, _| name.ends_with(&format!(".log{PREVIOUS_SUFFIX}")));
+        segments.retain(|name, _| parse_previous_segment(name).is_some());
         let tail = StrayTail {
             cause: TailCause::LostElection,
             offsets: first..end,

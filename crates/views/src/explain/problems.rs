@@ -110,7 +110,8 @@ fn remedy(broker: i32, kind: &str) -> String {
         ),
         "incomplete" => format!(
             "Keep the other replicas running until broker {broker} has copied the missing records. \
-             If it is the leader, stop it, and elect another replica uncleanly."
+             If the leader lacks them too, stop the leader, and elect another replica uncleanly. \
+             One that is copying its log again first returns to its old log."
         ),
         "disk_full" => format!(
             "Free space on broker {broker}: delete topics or records, lower their retention, or \

@@ -12,9 +12,9 @@ use crate::corrupt_leader::{
 use crate::ledger::{setups, start_ledger};
 use crate::lost_files::{KEYS, fixture_with_segments};
 use crate::one_partition::{
-    FOLLOWER, TOPIC, assert_replicas_serve, incomplete_copy_marker, kill_and_settle, partition_dir,
-    put, segment_path, start_and_settle, start_follower_until_it_copies, start_partition,
-    stored_values, write_file,
+    FOLLOWER, TOPIC, assert_replicas_serve, delete_records, incomplete_copy_marker,
+    kill_and_settle, partition_dir, put, segment_path, start_and_settle,
+    start_follower_until_it_copies, start_partition, stored_values, write_file,
 };
 use crate::restored_groups::{commit_offset, committed_offset};
 use crate::set_aside::{stray_keys, strays};
@@ -110,11 +110,9 @@ fn copied_records_that_the_old_log_lacks_are_set_aside() {
         KEYS[1..]
     );
     assert_eq!(stray_keys(fixture, FOLLOWER), KEYS[..2]);
-    let expires = |it: &Fixture| strays(it, FOLLOWER)[0].expires;
-    assert!(expires(fixture));
     assert!(fixture.try_elect_uncleanly(FOLLOWER));
     fixture.run_for_secs(1);
-    assert!(!expires(fixture));
+    assert!(!strays(fixture, FOLLOWER)[0].expires);
 }
 
 fn interrupt_copy_without_space() -> Fixture {
@@ -159,14 +157,19 @@ fn compacted_old_log_outlasts_a_copy_that_has_passed_its_end() {
     let mut fixture = start_partition(&[1, 3], &[("min.insync.replicas", "1"), SMALL_SEGMENTS]);
     put(&mut fixture, "a", Some("1"));
     fixture.stop_node(FOLLOWER);
+    mark_older_segment(&fixture);
+    fail_writes(&fixture, FOLLOWER, &segment_path(0).display().to_string());
+    start_follower_until_it_copies(&mut fixture);
     for key in KEYS {
         put(&mut fixture, key, Some("2"));
     }
-    mark_older_segment(&fixture);
-    // The follower can neither catch up nor finish its copy.
+    fixture.disk(FOLLOWER).clear_faults();
     stall_copy(&fixture, FOLLOWER);
-    start_follower_until_it_copies(&mut fixture);
+    fixture.wait_until("a longer copy", |it| {
+        it.disk(FOLLOWER).exists(&segment_path(2))
+    });
     fixture.run_for_secs(6);
+    fixture.disk(FOLLOWER).clear_faults();
     kill_and_settle(&mut fixture, LEADER);
     assert!(!fixture.disk(FOLLOWER).exists(&incomplete_copy_marker()));
     assert!(stored_values(&fixture, FOLLOWER).contains_key(b"a".as_slice()));
@@ -207,7 +210,10 @@ fn copies_share_the_spare_space_of_their_volume() {
     assert!(started.is_some());
     fixture.pause(LEADER, Duration::from_secs(2));
     fixture.run_for_secs(1);
-    assert_eq!((count("incomplete-copy"), count("previous-log")), (2, 1));
+    assert_eq!(
+        (count("incomplete-copy"), count("previous-log.deleted")),
+        (2, 1)
+    );
 }
 
 #[test]
@@ -223,6 +229,30 @@ fn abandoned_copy_stays_until_its_records_are_copied_again() {
     fixture.disk(FOLLOWER).clear_faults();
     assert_no_record_is_lost(fixture);
     assert_eq!(stray_keys(fixture, FOLLOWER), [""; 0]);
+}
+
+#[test]
+fn old_log_keeps_its_high_watermark_and_adopts_the_start_of_the_copy() {
+    let configs = [
+        ("cleanup.policy", "delete"),
+        ("min.insync.replicas", "2"),
+        SMALL_SEGMENTS,
+    ];
+    let fixture = &mut fixture_with_segments(&[1, 3, 2], &configs);
+    fixture.stop_node(FOLLOWER);
+    mark_older_segment(fixture);
+    stall_copy(fixture, FOLLOWER);
+    start_follower_until_it_copies(fixture);
+    fixture.run_for_secs(2);
+    delete_records(fixture, 1);
+    fixture.run_for_secs(2);
+    fixture.stop_node(1);
+    fixture.cluster.crash(LEADER, Crash::Process);
+    fixture.disk(FOLLOWER).clear_faults();
+    fixture.disk(1).remove_dir_all(&partition_dir()).unwrap();
+    start_and_settle(fixture, 1);
+    let replica = &fixture.broker(FOLLOWER).replica_views()[0];
+    assert_eq!((replica.log_start.0, replica.high_watermark.0), (1, 5));
 }
 
 #[test]

@@ -139,7 +139,6 @@ impl Replicas {
             .count();
         let mut state = hosted.lock();
         state.set_old_segments_aside(now)?;
-        state.log.delete_redundant_copies()?;
         let elections = self
             .losses
             .elections(hosted.topic_id, hosted.name.partition);

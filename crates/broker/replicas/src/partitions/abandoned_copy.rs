@@ -7,6 +7,7 @@ use std::sync::Arc;
 
 use metadata::{Image, PartitionRegistration};
 use partition_log::{LogError, PartitionLog};
+use replica_core::ReplicaEffects;
 use types::Now;
 
 use super::HostedPartition;
@@ -31,8 +32,11 @@ impl Replicas {
         self.partitions.remove(key.0, key.1);
         self.fetcher.remove_partition(key);
         self.abandon_move(cx, key);
+        let expires = hosted.lock().settings.topic.unclean_leader_election_enable;
+        let mut deleted_below = None;
         let closed = hosted.retire(now, &mut cx.effects, |log| {
-            let closed = close_copy(log, now);
+            deleted_below = log.starts_after_deletion().then(|| log.log_start_offset());
+            let closed = close_copy(log, expires, now);
             log.abandon();
             closed
         });
@@ -42,14 +46,27 @@ impl Replicas {
         }
         self.host_again(cx, image, &hosted, partition);
         let reopened = self.partitions.get(key.0, key.1)?;
+        // The old log has missed the deletions that happened during the copy.
+        let advanced = reopened.change(now, &mut cx.effects, |state| {
+            let end = state.log.log_end_offset();
+            let advanced =
+                (state.log).advance_log_start(deleted_below.unwrap_or_default().min(end), now);
+            state
+                .replica
+                .on_truncated(state.log.log_start_offset(), end);
+            (advanced, ReplicaEffects::default())
+        });
+        if let Err(error) = advanced {
+            cx.effects.note_disk_failure(&reopened, &error);
+        }
         // Only a repair lifts the leadership blocks of the copy.
         cx.effects.repairs.push(Arc::clone(&reopened));
         Some(reopened)
     }
 }
 
-fn close_copy(log: &mut PartitionLog, now: Now) -> Result<(), LogError> {
-    let set_aside = log.close_for_previous_log(now)?;
+fn close_copy(log: &mut PartitionLog, expires: bool, now: Now) -> Result<(), LogError> {
+    let set_aside = log.close_for_previous_log(expires, now)?;
     let partition = log.partition();
     match log.previous_log_bytes() {
         Some(_) => tracing::warn!(name: "a copy is abandoned", %partition,

@@ -40,11 +40,6 @@ impl Replicas {
                 && state.waits_for_remote_storage()
                 && !state.log.was_removed();
             state.log.ignore_lost_files();
-            state.log.delete_redundant_copies()?;
-            // The other copies may have the only remaining records of the lost files.
-            if !state.settings.topic.unclean_leader_election_enable {
-                state.log.keep_abandoned_copies()?;
-            }
             return Ok(false);
         }
         state.is_last_resort_leader &= !registration.has_leader();

@@ -55,6 +55,9 @@ impl PartitionState {
         if !self.log.has_previous_records() {
             self.copy.old_start = self.log.missing_prefix_end();
         }
+        // The old log keeps this high watermark.
+        let high_watermark = self.replica.offsets().high_watermark;
+        (self.log).record_high_watermark(high_watermark.min(set_aside_from));
         self.log.begin_copy(self.copy.epoch, set_aside_from, now)
     }
 
@@ -74,6 +77,7 @@ impl PartitionState {
         fetched: &FetchedData,
         last_unclean: LeaderEpoch,
     ) -> Result<(), LogError> {
+        self.log.delete_redundant_copies()?;
         let lacks_oldest_records = |first: Offset| {
             first.max(self.copy.old_start) < fetched.log_start
                 && !self.adopts_log_start(fetched.leader_start())
@@ -99,6 +103,7 @@ impl PartitionState {
         };
         // Until it has caught up, a copy lacks the keys that the leader has overwritten later on.
         let is_superseded = end >= fetched.high_watermark
+            || Some(self.log.log_start_offset()) >= self.log.previous_end()
             || !self.log.topic_was_compacted() && Some(below) >= self.log.previous_end();
         if self.log.previous_log_bytes().is_some() && !is_superseded {
             return Ok(());

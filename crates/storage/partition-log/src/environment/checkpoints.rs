@@ -263,6 +263,15 @@ impl DirectoryState {
         self.checkpoints.is_disk_full.load(Ordering::SeqCst)
     }
 
+    /// Durably sets the high watermark of a log that is about to be opened.
+    pub(crate) fn restore_high_watermark(
+        &self,
+        partition: &TopicPartition,
+        offset: Offset,
+    ) -> Result<(), LogError> {
+        (self.checkpoints.high_watermarks).update(self, partition, |_| Some(offset))
+    }
+
     /// Durably lowers the high watermark before a log is truncated to `offset`. Otherwise the
     /// records that replace the truncated ones would count as committed after a crash.
     pub(crate) fn lower_high_watermark(

@@ -141,7 +141,7 @@ fn described_files(fixture: &Fixture) -> Vec<(String, Vec<u8>)> {
             "checkpoint",
             "ranges",
             ".previous",
-            "-log",
+            "-log.deleted",
             "copy",
         ]
         .iter()
@@ -169,7 +169,11 @@ fn copy_and_close(fixture: &mut Fixture) -> bool {
     let batches = read_batches(&mut flushed_log(40), Offset::ZERO, Offset(30));
     fixture.log().append_as_follower(&batches, now).unwrap();
     fixture.restart_clean();
-    fixture.log().close_for_previous_log(now).unwrap().is_some()
+    fixture
+        .log()
+        .close_for_previous_log(false, now)
+        .unwrap()
+        .is_some()
 }
 
 #[test]
@@ -223,10 +227,9 @@ fn copy_stays_if_a_file_of_the_old_log_is_missing() {
 fn interrupted_start_of_a_copy_is_completed() {
     let mut fixture = flushed_log(40);
     fixture.close_clean();
-    let marker = log_path().join("incomplete-copy");
-    fixture
-        .disk
-        .set_content(&marker, b"0\n7\nemptying\n".to_vec());
+    for marker in ["incomplete-copy", "emptying-log.deleted"] {
+        (fixture.disk).set_content(&log_path().join(marker), b"0\n".to_vec());
+    }
     fixture.open();
     assert_eq!(fixture.log().log_end_offset(), Offset::ZERO);
     assert_eq!(read_previous(&mut fixture, 78, 1), [78]);
@@ -238,7 +241,7 @@ fn interrupted_start_of_a_copy_is_completed() {
 #[test]
 fn abandoned_copy_is_replaced_only_by_the_same_records() {
     for (epoch, is_kept) in [(0, false), (1, true)] {
-        let (mut fixture, _) = damaged_log();
+        let mut fixture = flushed_log(40);
         let now = fixture.now;
         let count_strays = |fixture: &mut Fixture| {
             fixture.log().delete_redundant_copies().unwrap();
@@ -251,11 +254,15 @@ fn abandoned_copy_is_replaced_only_by_the_same_records() {
             .truncate_fully_and_start_at(Offset(4), now)
             .unwrap();
         fixture.log().append_as_follower(&batches, now).unwrap();
-        fixture.log().close_for_previous_log(now).unwrap();
+        fixture.log().close_for_previous_log(false, now).unwrap();
         fixture.crash_process();
         fixture.open();
         fixture.log().ignore_lost_files();
-        assert_eq!(count_strays(&mut fixture), 1, "a segment is missing");
+        assert_eq!(
+            count_strays(&mut fixture),
+            1,
+            "the old log is no substitute"
+        );
         (fixture.log().begin_copy(LeaderEpoch(8), Offset::MAX, now)).unwrap();
         for _ in 0..15 {
             assert_eq!(count_strays(&mut fixture), 1);
@@ -263,4 +270,31 @@ fn abandoned_copy_is_replaced_only_by_the_same_records() {
         }
         assert_eq!(count_strays(&mut fixture), usize::from(is_kept));
     }
+}
+
+#[test]
+fn old_log_does_not_return_after_kafka_has_used_the_copy() {
+    let (mut fixture, _) = log_being_recopied();
+    fixture.close_clean();
+    open_as_kafka(&fixture.disk);
+    fixture.open();
+    assert_eq!(fixture.log().previous_log_bytes(), None);
+    let names = fixture.disk.file_names(&log_path());
+    assert!(
+        !names.iter().any(|it| it.ends_with("index.previous")),
+        "{names:?}"
+    );
+}
+
+#[test]
+fn stray_of_an_unfinished_copy_includes_the_old_log() {
+    let (mut fixture, bases) = log_being_recopied();
+    let now = fixture.now;
+    fixture.log().mark_stray(now).unwrap();
+    let stray = fixture.directory().handle().strays(|_| true).remove(0);
+    let files = stray.segment_files(&fixture.disk).unwrap();
+    assert!(
+        files.iter().any(|(base, _)| base.0 == bases[1]),
+        "{files:?}"
+    );
 }

@@ -16,6 +16,7 @@ use crate::names::{
     parse_directory_name, parse_file_name,
 };
 use crate::owner_marker::other_owner;
+use crate::previous_segments::parse_previous_segment;
 use crate::scan::BatchScan;
 use crate::text_files::{self, find_property, write_properties};
 
@@ -293,12 +294,16 @@ impl Stray {
         Ok(self.segments(disk)?.iter().map(|(_, size)| size).sum())
     }
 
-    /// Returns the base offsets and paths of the segments, in order.
+    /// Returns the base offsets and paths of the segments, in order. If the log was being copied
+    /// again, the segments of its old log follow.
     pub fn segment_files(&self, disk: &dyn Disk) -> Result<Vec<(Offset, PathBuf)>, LogError> {
+        let entries = disk.list(&self.path);
+        let entries = entries.context(|| format!("listing {}", self.path.display()))?;
+        let previous = (entries.iter())
+            .filter_map(|it| Some((parse_previous_segment(&it.name)?, self.path.join(&it.name))));
         let segments = self.segments(disk)?.into_iter();
-        Ok(segments
-            .map(|(base, _)| (base, file_path(&self.path, base, FileKind::Log)))
-            .collect())
+        let segments = segments.map(|(base, _)| (base, file_path(&self.path, base, FileKind::Log)));
+        Ok(segments.chain(previous).collect())
     }
 
     pub fn delete(&self, disk: &dyn Disk) -> Result<(), LogError> {
