@@ -18,17 +18,6 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
     ),
     (
         &[Mutant {
-            name: "abandoned copies: the old log does not return",
-            edits: &[edit(
-                "broker/replicas/src/partitions/abandoned_copy.rs",
-                "if partition.has_other_leader",
-                "if MUTATED || partition.has_other_leader",
-            )],
-        }],
-        test("clusters", "wins_against_an_empty_disk"),
-    ),
-    (
-        &[Mutant {
             name: "abandoned copies: the old log is deleted segment by segment",
             edits: &[edit(
                 "broker/replicas/src/partitions/log_copy.rs",
@@ -51,17 +40,6 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
     ),
     (
         &[Mutant {
-            name: "abandoned copies: the leadership blocks stay",
-            edits: &[edit(
-                "broker/replicas/src/partitions/abandoned_copy.rs",
-                "cx.effects.repairs.push(Arc::clone(&reopened));",
-                "if !MUTATED { cx.effects.repairs.push(Arc::clone(&reopened)); }",
-            )],
-        }],
-        test("clusters", "copied_records_that_the_old_log"),
-    ),
-    (
-        &[Mutant {
             name: "abandoned copies: the copied records are deleted",
             edits: &[edit(
                 "storage/partition-log/src/previous_log.rs",
@@ -76,8 +54,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "abandoned copies: an old log without all files returns",
             edits: &[edit(
                 "storage/partition-log/src/previous_log.rs",
-                "if !is_whole",
-                "if !is_whole && !MUTATED",
+                "sizes.contains_key(&previous_name(name))",
+                "MUTATED || sizes.contains_key(&previous_name(name))",
             )],
         }],
         test("logs", "a_file_of_the_old_log_is_missing"),
@@ -146,7 +124,7 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
                 "= self.copy_epoch.filter(|_| !MUTATED) {",
             )],
         }],
-        test("clusters", "until_its_records_are_copied_again"),
+        test("logs", "only_by_the_same_records"),
     ),
     (
         &[Mutant {
@@ -157,7 +135,7 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
                 "if MUTATED || self.has_records_of(&copy)?",
             )],
         }],
-        test("clusters", "until_its_records_are_copied_again"),
+        test("logs", "only_by_the_same_records"),
     ),
     (
         &[Mutant {
@@ -246,5 +224,60 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             )],
         }],
         test("logs", "includes_the_old_log"),
+    ),
+    (
+        &[Mutant {
+            name: "abandoned copies: the old log does not return",
+            edits: &[edit(
+                "broker/replicas/src/partitions/abandoned_copy.rs",
+                "if !must_lead",
+                "if MUTATED || !must_lead",
+            )],
+        }],
+        test("clusters", "wins_against_an_empty_disk"),
+    ),
+    (
+        &[Mutant {
+            name: "abandoned copies: the old log returns without an election",
+            edits: &[edit(
+                "broker/replicas/src/partitions/abandoned_copy.rs",
+                "partition.leader == self.shared.id",
+                "MUTATED && !partition.has_leader() || partition.leader == self.shared.id",
+            )],
+        }],
+        test("clusters", "waits_for_the_complete_replica"),
+    ),
+    (
+        &[Mutant {
+            name: "abandoned copies: the election does not see the old log",
+            edits: &[edit(
+                "broker/replicas/src/partitions/log_copy.rs",
+                "if self.can_return_to_old_log()",
+                "if !MUTATED && self.can_return_to_old_log()",
+            )],
+        }],
+        test("clusters", "longer_than_its_copy"),
+    ),
+    (
+        &[Mutant {
+            name: "abandoned copies: they outlive their topic",
+            edits: &[edit(
+                "storage/partition-log/src/directory/strays/files.rs",
+                "&& self.copy_epoch.is_none()",
+                "&& (MUTATED || self.copy_epoch.is_none())",
+            )],
+        }],
+        test("logs", "expires_with_its_topic"),
+    ),
+    (
+        &[Mutant {
+            name: "abandoned copies: they use up the space for other strays",
+            edits: &[edit(
+                "storage/partition-log/src/directory/strays.rs",
+                "(Some(tail), None) => tail.bytes,",
+                "(Some(tail), epoch) if MUTATED || epoch.is_none() => tail.bytes,",
+            )],
+        }],
+        test("logs", "leaves_room_for_truncated"),
     ),
 ];

@@ -30,6 +30,8 @@ struct SavedLog {
     end: Offset,
     /// The entry of the cleaner's checkpoint, or `NONE`.
     cleaner_offset: Offset,
+    /// The epoch of the last record, or `NONE`.
+    last_epoch: LeaderEpoch,
     /// The content of each file, or `None` if it was renamed.
     files: BTreeMap<String, Option<Vec<u8>>>,
 }
@@ -41,10 +43,11 @@ impl SavedLog {
             high_watermark,
             end,
             cleaner_offset,
+            last_epoch,
             files,
         } = self;
-        let mut bytes =
-            format!("0\n{start} {high_watermark} {end} {cleaner_offset}\n").into_bytes();
+        let header = format!("0\n{start} {high_watermark} {end} {cleaner_offset} {last_epoch}\n");
+        let mut bytes = header.into_bytes();
         for (name, content) in files {
             let len = content.as_ref().map(|it| format!(" {}", it.len()));
             bytes.extend(format!("{name}{}\n", len.unwrap_or_default()).bytes());
@@ -55,13 +58,14 @@ impl SavedLog {
 
     fn decode(bytes: &[u8]) -> Option<Self> {
         let mut rest = bytes.strip_prefix(b"0\n")?;
-        let mut offsets = take_line(&mut rest)?.split(' ');
-        let mut offset = || offsets.next()?.parse().ok().map(Offset);
+        let mut numbers = take_line(&mut rest)?.split(' ');
+        let mut offset = || numbers.next()?.parse().ok().map(Offset);
         let mut saved = Self {
             start: offset()?,
             high_watermark: offset()?,
             end: offset()?,
             cleaner_offset: offset()?,
+            last_epoch: LeaderEpoch(numbers.next()?.parse().ok()?),
             files: BTreeMap::new(),
         };
         while !rest.is_empty() {
@@ -99,6 +103,22 @@ impl PartitionLog {
         self.previous_log_bytes
     }
 
+    /// Returns the epoch of the last record and the end offset of the old log, if that is whole
+    /// (blocking).
+    pub fn read_previous_log_end(&self) -> Result<Option<(LeaderEpoch, Offset)>, LogError> {
+        let saved = self.read_whole_previous_log()?;
+        Ok(saved.map(|it| (it.last_epoch, it.end)))
+    }
+
+    fn read_whole_previous_log(&self) -> Result<Option<SavedLog>, LogError> {
+        let sizes = self.files.sizes_on_disk()?;
+        let saved = SavedLog::decode(&self.read_list(PREVIOUS_LOG_FILE)?);
+        Ok(saved.filter(|saved| {
+            self.previous_end() == Some(saved.end)
+                && (saved.renamed_files()).all(|name| sizes.contains_key(&previous_name(name)))
+        }))
+    }
+
     /// Saves everything except the segments, which the caller must keep next (blocking). Does
     /// nothing if there is no space.
     pub(crate) fn save_previous_log(&mut self) -> Result<(), LogError> {
@@ -127,6 +147,7 @@ impl PartitionLog {
             };
             files.insert(name, content);
         }
+        let last_epoch = self.read_last_epoch()?;
         let offsets = self.files.environment.log_offsets(self.partition());
         let cleaner_offsets = &self.files.environment.cleaner_offsets;
         let saved = SavedLog {
@@ -134,6 +155,7 @@ impl PartitionLog {
             high_watermark: offsets.high_watermark.unwrap_or_default(),
             end: self.log_end,
             cleaner_offset: (cleaner_offsets.get(self.partition())).unwrap_or(Offset::NONE),
+            last_epoch,
             files,
         };
         (self.files).write_atomically(PREVIOUS_LOG_FILE, &saved.encode())?;
@@ -172,31 +194,21 @@ impl PartitionLog {
         now: Now,
     ) -> Result<Option<PathBuf>, LogError> {
         allow_shortage(self.remove_torn_write())?;
-        let sizes = self.files.sizes_on_disk()?;
-        let is_whole = SavedLog::decode(&self.read_list(PREVIOUS_LOG_FILE)?).is_some_and(|saved| {
-            self.previous_end() == Some(saved.end)
-                && (saved.renamed_files()).all(|name| sizes.contains_key(&previous_name(name)))
-        });
-        if !is_whole {
+        if self.read_whole_previous_log()?.is_none() {
             self.discard_previous_log()?;
             return self.close_clean().map(|()| None);
         }
         self.release_files();
-        let set_aside = allow_shortage(self.set_copy_aside(sizes, expires, now))?.flatten();
+        let set_aside = allow_shortage(self.set_copy_aside(expires, now))?.flatten();
         self.files.rename(PREVIOUS_LOG_FILE, RESTORING_LOG_FILE)?;
         self.files.sync_directory()?;
         Ok(set_aside)
     }
 
     /// Moves the segments of the copy to a stray, and returns it unless they are empty.
-    /// `sizes` lists the files of the directory.
-    fn set_copy_aside(
-        &mut self,
-        mut sizes: BTreeMap<String, u64>,
-        expires: bool,
-        now: Now,
-    ) -> Result<Option<PathBuf>, LogError> {
+    fn set_copy_aside(&mut self, expires: bool, now: Now) -> Result<Option<PathBuf>, LogError> {
         let is_segment = |name: &str| parse_file_name(name).is_some_and(|it| it.1 == FileKind::Log);
+        let mut sizes = self.files.sizes_on_disk()?;
         sizes.retain(|name, len| *len > 0 && is_segment(name));
         if sizes.is_empty() {
             return Ok(None);
@@ -206,10 +218,9 @@ impl PartitionLog {
             offsets: self.log_start..self.log_end,
             bytes: sizes.values().sum(),
         };
-        let last = Offset(self.log_end.0 - 1);
         let stray = Stray {
             expires,
-            copy_epoch: Some((self.epochs()?.epoch_for_offset(last)).unwrap_or(LeaderEpoch::NONE)),
+            copy_epoch: Some(self.read_last_epoch()?),
             ..self.describe_tail(tail, now.wall.0, now)
         };
         self.move_to_stray(sizes.keys(), stray, now).map(Some)
@@ -269,11 +280,12 @@ mod tests {
             high_watermark: Offset(9),
             end: Offset(10),
             cleaner_offset: Offset::NONE,
+            last_epoch: LeaderEpoch(3),
             files: files.map(|(name, it)| (name.to_owned(), it)).into(),
         };
         let bytes = saved.encode();
         assert_eq!(SavedLog::decode(&bytes), Some(saved));
         assert_eq!(SavedLog::decode(&bytes[..bytes.len() - 1]), None);
-        assert_eq!(SavedLog::decode(b"0\n0 0 0 0\n../a.start 0\n"), None);
+        assert_eq!(SavedLog::decode(b"0\n0 0 0 0 0\n../a.start 0\n"), None);
     }
 }

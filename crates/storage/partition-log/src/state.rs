@@ -23,6 +23,16 @@ impl PartitionLog {
         self.epochs_mut().map(|epochs| &*epochs)
     }
 
+    /// Returns the epoch of the last record, or `NONE` if the log is empty. The latest epoch can be
+    /// higher, because a leader may have started it without writing any records.
+    pub fn read_last_epoch(&mut self) -> Result<LeaderEpoch, LogError> {
+        if self.log_end == self.log_start_offset() {
+            return Ok(LeaderEpoch::NONE);
+        }
+        let last = Offset(self.log_end.0 - 1);
+        Ok((self.epochs()?.epoch_for_offset(last)).unwrap_or(LeaderEpoch::NONE))
+    }
+
     /// Returns the end offset of a leader epoch, which readers use to detect divergence. Returns
     /// `None` if the epoch is unknown.
     pub fn end_of_epoch(&mut self, epoch: LeaderEpoch) -> Result<Option<EpochEnd>, LogError> {

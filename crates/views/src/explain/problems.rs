@@ -111,7 +111,7 @@ fn remedy(broker: i32, kind: &str) -> String {
         "incomplete" => format!(
             "Keep the other replicas running until broker {broker} has copied the missing records. \
              If the leader lacks them too, stop the leader, and elect another replica uncleanly. \
-             One that is copying its log again first returns to its old log."
+             One that is copying its log again then returns to its old log."
         ),
         "disk_full" => format!(
             "Free space on broker {broker}: delete topics or records, lower their retention, or \

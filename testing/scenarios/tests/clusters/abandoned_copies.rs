@@ -4,17 +4,17 @@ use std::time::Duration;
 
 use environment::Disk as _;
 use environment_sim::Crash;
-use scenarios::{Fixture, TOPIC_RESOURCE, broker_id};
+use scenarios::{Fixture, Layout, TOPIC_RESOURCE, broker_id};
 
 use crate::corrupt_leader::{
     SMALL_SEGMENTS, count_files, fail_writes, leave_no_spare_space, raise_start_by_loss, stall_copy,
 };
 use crate::ledger::{setups, start_ledger};
-use crate::lost_files::{KEYS, fixture_with_segments};
+use crate::lost_files::{KEYS, fixture_with_segments, remove_segment};
 use crate::one_partition::{
     FOLLOWER, TOPIC, assert_replicas_serve, delete_records, incomplete_copy_marker,
     kill_and_settle, partition_dir, put, segment_path, start_and_settle,
-    start_follower_until_it_copies, start_partition, stored_values, write_file,
+    start_follower_until_it_copies, start_partition, start_partition_in, stored_values, write_file,
 };
 use crate::restored_groups::{commit_offset, committed_offset};
 use crate::set_aside::{stray_keys, strays};
@@ -52,6 +52,12 @@ fn mark_older_segment(fixture: &Fixture) {
 
 fn interrupt_copy(policy: &str) -> Fixture {
     interrupt_copy_after(policy, mark_older_segment)
+}
+
+fn elect_follower(fixture: &mut Fixture) {
+    assert!(fixture.try_elect_uncleanly(FOLLOWER));
+    fixture.run_for_secs(5);
+    assert_eq!(fixture.partition(TOPIC, 0).leader, broker_id(FOLLOWER));
 }
 
 fn remove_log_of_leader(fixture: &Fixture) {
@@ -103,15 +109,25 @@ fn unfinished_copy_wins_against_an_empty_disk() {
 }
 
 #[test]
+fn old_log_wins_against_a_log_that_is_longer_than_its_copy() {
+    let fixture = &mut interrupt_copy("delete");
+    // The leader loses its last two records.
+    for base in [3, 4] {
+        remove_segment(fixture, LEADER, base);
+    }
+    start_and_settle(fixture, LEADER);
+    assert_no_record_is_lost(fixture);
+}
+
+#[test]
 fn copied_records_that_the_old_log_lacks_are_set_aside() {
     let fixture = &mut interrupt_copy_after("delete", |it| raise_start_by_loss(it, FOLLOWER));
+    elect_follower(fixture);
     assert_eq!(
         Vec::from_iter(stored_values(fixture, FOLLOWER).into_keys()),
         KEYS[1..]
     );
     assert_eq!(stray_keys(fixture, FOLLOWER), KEYS[..2]);
-    assert!(fixture.try_elect_uncleanly(FOLLOWER));
-    fixture.run_for_secs(1);
     assert!(!strays(fixture, FOLLOWER)[0].expires);
 }
 
@@ -125,8 +141,7 @@ fn interrupt_copy_without_space() -> Fixture {
 #[test]
 fn copy_without_its_old_log_leads_with_its_own_records() {
     let fixture = &mut interrupt_copy_without_space();
-    assert!(fixture.try_elect_uncleanly(FOLLOWER));
-    fixture.run_for_secs(5);
+    elect_follower(fixture);
     put(fixture, "f", Some("1"));
     assert_eq!(
         Vec::from_iter(stored_values(fixture, FOLLOWER).into_keys()),
@@ -169,10 +184,14 @@ fn compacted_old_log_outlasts_a_copy_that_has_passed_its_end() {
         it.disk(FOLLOWER).exists(&segment_path(2))
     });
     fixture.run_for_secs(6);
+    fixture.cluster.crash(LEADER, Crash::Process);
     fixture.disk(FOLLOWER).clear_faults();
-    kill_and_settle(&mut fixture, LEADER);
-    assert!(!fixture.disk(FOLLOWER).exists(&incomplete_copy_marker()));
-    assert!(stored_values(&fixture, FOLLOWER).contains_key(b"a".as_slice()));
+    fixture.run_for_secs(15);
+    elect_follower(&mut fixture);
+    assert_eq!(
+        stored_values(&fixture, FOLLOWER)[b"a".as_slice()],
+        Some("1".into())
+    );
 }
 
 #[test]
@@ -217,28 +236,17 @@ fn copies_share_the_spare_space_of_their_volume() {
 }
 
 #[test]
-fn abandoned_copy_stays_until_its_records_are_copied_again() {
-    let fixture = &mut interrupt_copy_after("compact", |it| raise_start_by_loss(it, FOLLOWER));
-    kill_and_settle(fixture, FOLLOWER);
-    fixture.start_node(FOLLOWER);
-    fixture.run_for_secs(10);
-    fail_writes(fixture, FOLLOWER, &segment_path(0).display().to_string());
-    start_and_settle(fixture, LEADER);
-    assert!(fixture.disk(FOLLOWER).exists(&incomplete_copy_marker()));
-    assert_eq!(stray_keys(fixture, FOLLOWER), KEYS[..2]);
-    fixture.disk(FOLLOWER).clear_faults();
-    assert_no_record_is_lost(fixture);
-    assert_eq!(stray_keys(fixture, FOLLOWER), [""; 0]);
-}
-
-#[test]
 fn old_log_keeps_its_high_watermark_and_adopts_the_start_of_the_copy() {
     let configs = [
         ("cleanup.policy", "delete"),
         ("min.insync.replicas", "2"),
         SMALL_SEGMENTS,
     ];
-    let fixture = &mut fixture_with_segments(&[1, 3, 2], &configs);
+    let fixture = &mut start_partition_in(Layout::Separate(3), "", &[2, 3, 4], &configs);
+    for key in KEYS {
+        put(fixture, key, Some("1"));
+    }
+    fixture.run_for_secs(10);
     fixture.stop_node(FOLLOWER);
     mark_older_segment(fixture);
     stall_copy(fixture, FOLLOWER);
@@ -246,11 +254,11 @@ fn old_log_keeps_its_high_watermark_and_adopts_the_start_of_the_copy() {
     fixture.run_for_secs(2);
     delete_records(fixture, 1);
     fixture.run_for_secs(2);
-    fixture.stop_node(1);
-    fixture.cluster.crash(LEADER, Crash::Process);
+    fixture.stop_node(3);
+    fixture.cluster.crash(1, Crash::Process);
     fixture.disk(FOLLOWER).clear_faults();
-    fixture.disk(1).remove_dir_all(&partition_dir()).unwrap();
-    start_and_settle(fixture, 1);
+    fixture.run_for_secs(15);
+    elect_follower(fixture);
     let replica = &fixture.broker(FOLLOWER).replica_views()[0];
     assert_eq!((replica.log_start.0, replica.high_watermark.0), (1, 5));
 }
@@ -259,6 +267,8 @@ fn old_log_keeps_its_high_watermark_and_adopts_the_start_of_the_copy() {
 fn unfinished_copy_waits_for_the_complete_replica() {
     let fixture = &mut interrupt_copy("compact");
     fixture.run_for_secs(600);
+    // The leader may return corrupt, and need the copied records.
+    assert_eq!(stored_values(fixture, FOLLOWER).len(), 2);
     assert!(!fixture.partition(TOPIC, 0).has_leader());
     start_and_settle(fixture, LEADER);
     assert_eq!(fixture.partition(TOPIC, 0).leader, broker_id(LEADER));

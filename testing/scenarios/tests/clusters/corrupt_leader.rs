@@ -172,7 +172,11 @@ fn rebuilding_followers_replace_a_leader_that_has_lost_its_disk() {
     fixture.run_for_secs(15);
     start_and_settle(&mut fixture, 0);
     assert_replicas_serve(&fixture, &KEYS[1..]);
-    assert_eq!(crate::set_aside::stray_keys(&fixture, FOLLOWER), KEYS[..2]);
+    let set_aside = [1, 2].map(|it| crate::set_aside::stray_keys(&fixture, it));
+    assert!(
+        set_aside.concat().contains(&KEYS[0].into()),
+        "{set_aside:?}"
+    );
 }
 
 #[test]

@@ -1,7 +1,7 @@
-//! Returns to a replica's old log if its partition loses the leader while the log is copied again.
+//! Returns to a replica's old log if it is elected while it copies the log again.
 //!
-//! The old log then takes part in the election as a [last resort](super::last_resort). If another
-//! replica wins, the copy starts again.
+//! Such a replica is a [last resort](super::last_resort), and takes part in the election with the
+//! end of its old log. If another replica wins, the copy continues.
 
 use std::sync::Arc;
 
@@ -15,9 +15,9 @@ use crate::runtime::context::Context;
 use crate::{PartitionKey, Replicas};
 
 impl Replicas {
-    /// Hosts the replica again with its old log, if that is still whole and no other replica leads
+    /// Hosts the replica again with its old log, if that is still whole and the replica must lead
     /// (blocking). Returns the replica that is hosted afterwards.
-    pub(super) fn abandon_leaderless_copy(
+    pub(super) fn abandon_copy_if_elected(
         &self,
         cx: &mut Context<'_>,
         image: &Image,
@@ -25,14 +25,19 @@ impl Replicas {
         partition: &Arc<PartitionRegistration>,
     ) -> Option<Arc<HostedPartition>> {
         let hosted = self.partitions.get(key.0, key.1)?;
-        if partition.has_other_leader(self.shared.id) || !hosted.lock().can_return_to_old_log() {
+        let must_lead =
+            partition.leader == self.shared.id || partition.replicas == [self.shared.id];
+        if !must_lead || !hosted.lock().can_return_to_old_log() {
             return Some(hosted);
         }
         let now = cx.now;
         self.partitions.remove(key.0, key.1);
         self.fetcher.remove_partition(key);
         self.abandon_move(cx, key);
-        let expires = hosted.lock().settings.topic.unclean_leader_election_enable;
+        let state = hosted.lock();
+        let expires = state.settings.topic.unclean_leader_election_enable;
+        let is_last_resort_leader = state.is_last_resort_leader;
+        drop(state);
         let mut deleted_below = None;
         let closed = hosted.retire(now, &mut cx.effects, |log| {
             deleted_below = log.starts_after_deletion().then(|| log.log_start_offset());
@@ -46,8 +51,9 @@ impl Replicas {
         }
         self.host_again(cx, image, &hosted, partition);
         let reopened = self.partitions.get(key.0, key.1)?;
-        // The old log has missed the deletions that happened during the copy.
         let advanced = reopened.change(now, &mut cx.effects, |state| {
+            state.is_last_resort_leader = is_last_resort_leader;
+            // The old log has missed the deletions that happened during the copy.
             let end = state.log.log_end_offset();
             let advanced =
                 (state.log).advance_log_start(deleted_below.unwrap_or_default().min(end), now);
@@ -70,7 +76,7 @@ fn close_copy(log: &mut PartitionLog, expires: bool, now: Now) -> Result<(), Log
     let partition = log.partition();
     match log.previous_log_bytes() {
         Some(_) => tracing::warn!(name: "a copy is abandoned", %partition,
-            "the partition has no leader to copy from: returning to this replica's old log"),
+            "this replica was elected during a copy of its log: returning to the old log"),
         None => tracing::warn!(%partition,
             "cannot return to this replica's old log, because some of its files are missing"),
     }

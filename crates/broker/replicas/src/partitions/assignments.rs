@@ -197,7 +197,7 @@ impl Replicas {
             self.stop_hosting(cx, topic_id, index, Removal::Reassigned);
             return;
         }
-        let Some(hosted) = self.abandon_leaderless_copy(cx, image, (topic_id, index), after) else {
+        let Some(hosted) = self.abandon_copy_if_elected(cx, image, (topic_id, index), after) else {
             // Its log is deferred, or could not be opened.
             if self.offline_directories.contains_replica(topic_id, index) {
                 self.report_offline_replica(image, (topic_id, index));

@@ -115,6 +115,19 @@ impl PartitionState {
         self.log.previous_log_bytes().is_some() && !self.copy.must_set_old_segments_aside
     }
 
+    /// Returns the epoch of the last record and the end offset of the log with which this replica
+    /// would lead (blocking).
+    pub(crate) fn read_end_for_election(&mut self) -> Result<(LeaderEpoch, Offset), LogError> {
+        if self.can_return_to_old_log()
+            && let Some((epoch, end)) = self.log.read_previous_log_end()?
+        {
+            // A higher epoch is corrupt or from another partition, and would look like a rollback.
+            let is_issued = epoch <= self.replica.leader_epoch();
+            return Ok((if is_issued { epoch } else { LeaderEpoch::NONE }, end));
+        }
+        Ok((self.log.read_last_epoch()?, self.log.log_end_offset()))
+    }
+
     /// Subtracts the space for the rest of the copy from `spare_bytes`. Stops keeping the whole old
     /// log if that is not enough.
     pub(crate) fn limit_old_log(&mut self, spare_bytes: &mut u64) -> Result<(), LogError> {

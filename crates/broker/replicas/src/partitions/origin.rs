@@ -16,7 +16,6 @@ use types::{
 use super::PartitionState;
 use super::opening::NewReplica;
 use super::substitutes::{Cause, Substitute, Substitutes, UNKNOWN_ORIGINAL, Unopened};
-use crate::reports::log_reports::read_log_end;
 use crate::{PartitionKey, Replicas};
 
 /// Whether a directory of an earlier run is missing.
@@ -450,8 +449,8 @@ pub(super) fn is_former_branch(log: &mut PartitionLog, partition: &PartitionRegi
     !branches.is_empty()
         && !log.is_incomplete()
         && branches.latest().epoch == partition.branch_epoch()
-        && read_log_end(log).is_ok_and(|(epoch, end)| {
-            epoch >= LeaderEpoch(0) && end > branches.fork(LogVersion::at(epoch))
+        && log.read_last_epoch().is_ok_and(|epoch| {
+            epoch >= LeaderEpoch(0) && log.log_end_offset() > branches.fork(LogVersion::at(epoch))
         })
 }
 

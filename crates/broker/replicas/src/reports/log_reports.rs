@@ -6,9 +6,8 @@ use std::collections::BTreeMap;
 use std::ops::Bound;
 
 use metadata::PartitionRegistration;
-use partition_log::{LogError, PartitionLog};
 use protocol::messages::broker_heartbeat::LogEnd;
-use types::{BrokerId, LeaderEpoch, Offset};
+use types::{BrokerId, LeaderEpoch};
 
 use crate::partitions::HostedPartition;
 use crate::partitions::substitutes::{Substitute, Substitutes};
@@ -53,7 +52,7 @@ impl LogReports {
         let (end, has_lost_files, unissued) = {
             let state = &mut *hosted.lock();
             (
-                read_log_end(&mut state.log),
+                state.read_end_for_election(),
                 state.may_lack_flushed_records(),
                 state.unissued_epoch,
             )
@@ -116,18 +115,6 @@ impl State {
         let batch = batch.into_iter().map(|(_, report)| report.clone());
         (batch.collect(), has_more)
     }
-}
-
-/// Returns the epoch of the last record and the log end offset.
-pub(crate) fn read_log_end(log: &mut PartitionLog) -> Result<(LeaderEpoch, Offset), LogError> {
-    let end = log.log_end_offset();
-    if end == log.log_start_offset() {
-        return Ok((LeaderEpoch::NONE, end));
-    }
-    // The latest epoch cannot be used, because a leader may have started it without writing any
-    // records.
-    let last_epoch = log.epochs()?.epoch_for_offset(Offset(end.0 - 1));
-    Ok((last_epoch.unwrap_or(LeaderEpoch::NONE), end))
 }
 
 #[cfg(test)]

@@ -123,9 +123,11 @@ fn old_segments_are_kept_if_copy_from_leader_finishes_early() {
 }
 
 #[test]
-fn epoch_of_unfinished_copy_survives_restart() {
+fn state_of_unfinished_copy_survives_restart() {
     let (mut fixture, _) = log_being_recopied();
     fixture.restart_clean();
+    let end = fixture.log().read_previous_log_end().unwrap();
+    assert_eq!(end, Some((LeaderEpoch(3), Offset(80))));
     assert_eq!(
         fixture.log().read_copy_marker(),
         (Some(LeaderEpoch(7)), Some(Offset::MAX))
@@ -297,4 +299,16 @@ fn stray_of_an_unfinished_copy_includes_the_old_log() {
         files.iter().any(|(base, _)| base.0 == bases[1]),
         "{files:?}"
     );
+}
+
+#[test]
+fn abandoned_copy_expires_with_its_topic() {
+    let (mut fixture, _) = log_being_recopied();
+    assert!(copy_and_close(&mut fixture));
+    fixture.crash_process();
+    fixture.open();
+    let (now, topic) = (fixture.now, fixture.log().topic_id().unwrap());
+    let directory = fixture.directory();
+    directory.mark_strays_removed(topic, now).unwrap();
+    assert!(directory.handle().strays(|_| true)[0].expires);
 }

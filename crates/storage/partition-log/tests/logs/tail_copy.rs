@@ -124,3 +124,17 @@ fn range_that_starts_below_first_segment_counts_all_local_records() {
     let stats = fixture.log().range_stats(Offset(0)..Offset(80)).unwrap();
     assert_eq!(stats.records, (80 - start) as u64);
 }
+
+#[test]
+fn abandoned_copy_leaves_room_for_truncated_records() {
+    let mut fixture = flushed_log(40);
+    let path = set_aside(&mut fixture, 70, false).unwrap();
+    fixture.close_clean();
+    // The directory now looks like a copy that is as large as the volume.
+    let state = path.join(".highwater-stray");
+    let text = String::from_utf8(fixture.disk.content(&state)).unwrap();
+    let text = text.replace("bytes=", "copy.epoch=0\nbytes=1000000000");
+    fixture.disk.set_content(&state, text.into_bytes());
+    fixture.open();
+    assert!(set_aside(&mut fixture, 60, false).is_some());
+}

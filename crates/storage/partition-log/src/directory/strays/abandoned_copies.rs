@@ -1,8 +1,7 @@
 //! Deletes the segments of an abandoned copy once a later copy has their records.
 //!
-//! Until then they may be the only intact copy of these records. The leader may come back corrupt,
-//! or lose an election. The [old log](crate::previous_log) is no substitute, because it was being
-//! replaced for a reason.
+//! Until then they may be the only intact copy of these records. The
+//! [old log](crate::previous_log) is no substitute, because it may be corrupt or outdated.
 
 use types::{Instant, Offset};
 

@@ -176,7 +176,7 @@ impl Stray {
     /// its own topic is deleted.
     pub(super) fn may_be_foreign(&self, disk: &dyn Disk) -> bool {
         match &self.tail {
-            Some(tail) => tail.cause == TailCause::Precaution,
+            Some(tail) => tail.cause == TailCause::Precaution && self.copy_epoch.is_none(),
             None => disk.exists(&self.path.join(CHANGED_FILES_MARKER)),
         }
     }
