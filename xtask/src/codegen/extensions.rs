@@ -58,6 +58,7 @@ const HEARTBEAT_FIELDS: &str = "  LogEnds []LogEnd 0+ tag=18519@0+
     HasLostFiles bool 0+ tag=0@0+
     IsOldDuplicate bool 0+ tag=1@0+
     HasReturned bool 0+ tag=2@0+
+    IsBeingCopied bool 0+ tag=3@0+
   UnreachableBrokers []int32 0+ tag=18520@0+
   HeartbeatIntervalMs int32 0+ tag=18521@0+
   MetadataStalled bool 0+ tag=18522@0+

@@ -25,7 +25,7 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
                 "if !MUTATED && self.log.previous_log_bytes().is_some() &&",
             )],
         }],
-        test("clusters", "wins_against_an_empty_disk"),
+        test("clusters", "empty_disk_does_not_win"),
     ),
     (
         &[Mutant {
@@ -205,17 +205,6 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
     ),
     (
         &[Mutant {
-            name: "abandoned copies: the old log undoes a deletion",
-            edits: &[edit(
-                "broker/replicas/src/partitions/abandoned_copy.rs",
-                "log.starts_after_deletion()",
-                "(!MUTATED && log.starts_after_deletion())",
-            )],
-        }],
-        test("clusters", "adopts_the_start_of_the_copy"),
-    ),
-    (
-        &[Mutant {
             name: "abandoned copies: the old log of a stray cannot be read",
             edits: &[edit(
                 "storage/partition-log/src/directory/strays/files.rs",
@@ -234,7 +223,7 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
                 "if MUTATED || !must_lead",
             )],
         }],
-        test("clusters", "wins_against_an_empty_disk"),
+        test("clusters", "empty_disk_does_not_win"),
     ),
     (
         &[Mutant {
@@ -256,7 +245,7 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
                 "if !MUTATED && self.can_return_to_old_log()",
             )],
         }],
-        test("clusters", "longer_than_its_copy"),
+        test("clusters", "group_offsets_survive"),
     ),
     (
         &[Mutant {
@@ -279,5 +268,60 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             )],
         }],
         test("logs", "leaves_room_for_truncated"),
+    ),
+    (
+        &[Mutant {
+            name: "abandoned copies: the old log undoes a deletion",
+            edits: &[edit(
+                "storage/partition-log/src/previous_log.rs",
+                "if self.starts_after_deletion()",
+                "if !MUTATED && self.starts_after_deletion()",
+            )],
+        }],
+        test("logs", "adopts_the_start_of_the_copy"),
+    ),
+    (
+        &[Mutant {
+            name: "abandoned copies: they win without an unclean election",
+            edits: &[edit(
+                "controller/controller-core/src/partitions/recovery.rs",
+                "!it.is_being_copied",
+                "MUTATED || !it.is_being_copied",
+            )],
+        }],
+        test("decisions", "neither_wins_nor_loses"),
+    ),
+    (
+        &[Mutant {
+            name: "abandoned copies: an empty disk wins against them",
+            edits: &[edit(
+                "controller/controller-core/src/partitions/recovery.rs",
+                "!is_being_copied(**id)",
+                "MUTATED || !is_being_copied(**id)",
+            )],
+        }],
+        test("clusters", "empty_disk_does_not_win"),
+    ),
+    (
+        &[Mutant {
+            name: "abandoned copies: a shorter log leads than was reported",
+            edits: &[edit(
+                "broker/replicas/src/partitions/abandoned_copy.rs",
+                ">= reported_end",
+                ">= reported_end.filter(|_| !MUTATED)",
+            )],
+        }],
+        test("clusters", "has_changed_since_the_report"),
+    ),
+    (
+        &[Mutant {
+            name: "abandoned copies: the old log is given up during an election",
+            edits: &[edit(
+                "broker/replicas/src/partitions/log_copy.rs",
+                "|_| is_following",
+                "|_| MUTATED || is_following",
+            )],
+        }],
+        test("clusters", "stays_whole_while"),
     ),
 ];

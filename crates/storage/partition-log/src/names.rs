@@ -115,14 +115,13 @@ pub(crate) const FILES_THAT_KAFKA_REMOVES: [&str; 5] = [
 /// Returns whether a file has the records of a log or describes them, unlike one that identifies
 /// the directory or awaits its removal.
 pub(crate) fn describes_records(name: &str) -> bool {
-    const FILES: [&str; 13] = [
+    const FILES: [&str; 12] = [
         LEADER_EPOCHS_FILE,
         CORRUPT_RANGES_FILE,
         SKIPPED_GAPS_FILE,
         SEGMENT_LIST_FILE,
         INTACT_LIST_FILE,
         GAP_LIST_FILE,
-        START_ADVANCED_MARKER,
         FORMER_COMPACTION_MARKER,
         COMPARISON_FILE,
         REMOTE_RECORDS_MARKER,
@@ -130,13 +129,16 @@ pub(crate) fn describes_records(name: &str) -> bool {
         LOST_FILES_MARKER,
         OLDER_SEGMENT_MARKER,
     ];
-    let is_marker = name.ends_with(".start")
-        || ["active.", "compacted.", "purged."]
-            .iter()
-            .any(|it| name.starts_with(it));
+    let is_marker =
+        describes_start(name) || name.starts_with("active.") || name.starts_with("compacted.");
     FILES.contains(&name)
         || parse_file_name(name).is_some()
         || is_marker && !name.contains(['/', ' ', '\n'])
+}
+
+/// Returns whether a file is a marker that explains the log start offset.
+pub(crate) fn describes_start(name: &str) -> bool {
+    name == START_ADVANCED_MARKER || name.ends_with(".start") || name.starts_with("purged.")
 }
 
 pub(crate) fn file_name(base: Offset, kind: FileKind) -> String {

@@ -19,7 +19,7 @@ use crate::error::{LogError, allow_shortage};
 use crate::log::PartitionLog;
 use crate::names::{
     FileKind, INCOMPLETE_MARKER, LOST_FILES_MARKER, PREVIOUS_LOG_FILE, PREVIOUS_SUFFIX,
-    RESTORING_LOG_FILE, describes_records, parse_file_name,
+    RESTORING_LOG_FILE, describes_records, describes_start, parse_file_name,
 };
 
 /// The content of [`PREVIOUS_LOG_FILE`].
@@ -187,22 +187,40 @@ impl PartitionLog {
     /// Returns the directory to which the copied segments were moved, if there were any. It
     /// `expires`, or else stays until a later copy has its records.
     ///
-    /// The copy stays if a file of the old log is missing.
+    /// The copy stays if a file of the old log is missing, and after an error.
     pub fn close_for_previous_log(
         &mut self,
         expires: bool,
         now: Now,
     ) -> Result<Option<PathBuf>, LogError> {
         allow_shortage(self.remove_torn_write())?;
-        if self.read_whole_previous_log()?.is_none() {
+        let Some(mut saved) = self.read_whole_previous_log()? else {
             self.discard_previous_log()?;
             return self.close_clean().map(|()| None);
-        }
+        };
+        self.add_deletions_to(&mut saved)?;
+        // This needs space, so it comes before the segments are moved.
+        (self.files).write_atomically(PREVIOUS_LOG_FILE, &saved.encode())?;
         self.release_files();
-        let set_aside = allow_shortage(self.set_copy_aside(expires, now))?.flatten();
+        let set_aside = self.set_copy_aside(expires, now)?;
         self.files.rename(PREVIOUS_LOG_FILE, RESTORING_LOG_FILE)?;
         self.files.sync_directory()?;
         Ok(set_aside)
+    }
+
+    /// Gives the old log the copy's start offset and its markers, if records were deleted since.
+    fn add_deletions_to(&self, saved: &mut SavedLog) -> Result<(), LogError> {
+        let start = self.log_start_offset();
+        if self.starts_after_deletion() && (saved.start.next()..=saved.end).contains(&start) {
+            saved.start = start;
+            saved.files.retain(|name, _| !describes_start(name));
+            let names = self.files.sizes_on_disk()?.into_keys();
+            let markers = names.filter(|it| describes_start(it) && describes_records(it));
+            saved
+                .files
+                .extend(markers.map(|name| (name, Some(Vec::new()))));
+        }
+        Ok(())
     }
 
     /// Moves the segments of the copy to a stray, and returns it unless they are empty.

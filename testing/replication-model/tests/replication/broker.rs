@@ -169,6 +169,7 @@ impl Broker {
             has_lost_files: false,
             is_old_duplicate: false,
             has_returned: false,
+            is_being_copied: false,
         })
     }
 

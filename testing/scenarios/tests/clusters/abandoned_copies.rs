@@ -10,7 +10,7 @@ use crate::corrupt_leader::{
     SMALL_SEGMENTS, count_files, fail_writes, leave_no_spare_space, raise_start_by_loss, stall_copy,
 };
 use crate::ledger::{setups, start_ledger};
-use crate::lost_files::{KEYS, fixture_with_segments, remove_segment};
+use crate::lost_files::{KEYS, fixture_with_segments};
 use crate::one_partition::{
     FOLLOWER, TOPIC, assert_replicas_serve, delete_records, incomplete_copy_marker,
     kill_and_settle, partition_dir, put, segment_path, start_and_settle,
@@ -95,7 +95,7 @@ fn unfinished_copy_can_be_elected_uncleanly() {
 }
 
 #[test]
-fn unfinished_copy_wins_against_an_empty_disk() {
+fn empty_disk_does_not_win_against_an_unfinished_copy() {
     for (policy, is_restarted) in [("delete", false), ("compact", true)] {
         let fixture = &mut interrupt_copy(policy);
         remove_log_of_leader(fixture);
@@ -104,19 +104,32 @@ fn unfinished_copy_wins_against_an_empty_disk() {
             fixture.start_node(FOLLOWER);
         }
         start_and_settle(fixture, LEADER);
+        assert!(!fixture.partition(TOPIC, 0).has_leader());
+        assert!(fixture.try_elect_uncleanly(FOLLOWER));
+        fixture.run_for_secs(10);
         assert_no_record_is_lost(fixture);
     }
 }
 
 #[test]
-fn old_log_wins_against_a_log_that_is_longer_than_its_copy() {
+fn replica_declines_if_its_old_log_has_changed_since_the_report() {
     let fixture = &mut interrupt_copy("delete");
-    // The leader loses its last two records.
-    for base in [3, 4] {
-        remove_segment(fixture, LEADER, base);
-    }
+    let previous = segment_path(3).with_extension("log.previous");
+    fixture.disk(FOLLOWER).remove_file(&previous).unwrap();
+    assert!(fixture.try_elect_uncleanly(FOLLOWER));
+    fixture.run_for_secs(10);
+    assert!(!fixture.partition(TOPIC, 0).has_leader());
     start_and_settle(fixture, LEADER);
     assert_no_record_is_lost(fixture);
+}
+
+#[test]
+fn old_log_stays_whole_while_there_is_no_leader() {
+    let fixture = &mut interrupt_copy("delete");
+    leave_no_spare_space(fixture, FOLLOWER);
+    fixture.run_for_secs(10);
+    elect_follower(fixture);
+    assert_eq!(stored_values(fixture, FOLLOWER).len(), KEYS.len());
 }
 
 #[test]
@@ -300,6 +313,8 @@ fn group_offsets_survive_in_the_old_log_of_an_unfinished_copy() {
         disk.clear_faults();
         fixture.disk(2).wipe();
         start_and_settle(fixture, 2);
+        assert!(fixture.try_elect_uncleanly(1));
+        fixture.run_for_secs(10);
         fixture.reassign("__consumer_offsets", &[2]);
         assert_eq!(committed_offset(fixture).0, 1);
     }

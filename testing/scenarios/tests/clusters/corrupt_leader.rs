@@ -171,6 +171,8 @@ fn rebuilding_followers_replace_a_leader_that_has_lost_its_disk() {
     fixture.disk(0).wipe();
     fixture.run_for_secs(15);
     start_and_settle(&mut fixture, 0);
+    assert!(fixture.try_elect_uncleanly(0));
+    fixture.run_for_secs(20);
     assert_replicas_serve(&fixture, &KEYS[1..]);
     let set_aside = [1, 2].map(|it| crate::set_aside::stray_keys(&fixture, it));
     assert!(

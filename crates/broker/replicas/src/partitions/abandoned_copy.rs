@@ -1,13 +1,12 @@
 //! Returns to a replica's old log if it is elected while it copies the log again.
 //!
-//! Such a replica is a [last resort](super::last_resort), and takes part in the election with the
-//! end of its old log. If another replica wins, the copy continues.
+//! Such a replica is a [last resort](super::last_resort), and takes part in an unclean election
+//! with its old log. If another replica wins, the copy continues.
 
 use std::sync::Arc;
 
 use metadata::{Image, PartitionRegistration};
 use partition_log::{LogError, PartitionLog};
-use replica_core::ReplicaEffects;
 use types::Now;
 
 use super::HostedPartition;
@@ -36,11 +35,10 @@ impl Replicas {
         self.abandon_move(cx, key);
         let state = hosted.lock();
         let expires = state.settings.topic.unclean_leader_election_enable;
-        let is_last_resort_leader = state.is_last_resort_leader;
+        let (is_last_resort_leader, reported_end) =
+            (state.is_last_resort_leader, state.copy.reported_end);
         drop(state);
-        let mut deleted_below = None;
         let closed = hosted.retire(now, &mut cx.effects, |log| {
-            deleted_below = log.starts_after_deletion().then(|| log.log_start_offset());
             let closed = close_copy(log, expires, now);
             log.abandon();
             closed
@@ -51,20 +49,11 @@ impl Replicas {
         }
         self.host_again(cx, image, &hosted, partition);
         let reopened = self.partitions.get(key.0, key.1)?;
-        let advanced = reopened.change(now, &mut cx.effects, |state| {
-            state.is_last_resort_leader = is_last_resort_leader;
-            // The old log has missed the deletions that happened during the copy.
-            let end = state.log.log_end_offset();
-            let advanced =
-                (state.log).advance_log_start(deleted_below.unwrap_or_default().min(end), now);
-            state
-                .replica
-                .on_truncated(state.log.log_start_offset(), end);
-            (advanced, ReplicaEffects::default())
-        });
-        if let Err(error) = advanced {
-            cx.effects.note_disk_failure(&reopened, &error);
-        }
+        let mut state = reopened.lock();
+        // If the log is shorter than the one that has won, the replica declines and reports again.
+        state.is_last_resort_leader =
+            is_last_resort_leader && Some(state.log.log_end_offset()) >= reported_end;
+        drop(state);
         // Only a repair lifts the leadership blocks of the copy.
         cx.effects.repairs.push(Arc::clone(&reopened));
         Some(reopened)

@@ -26,6 +26,8 @@ pub(crate) struct LogCopy {
     pub(crate) not_before: Instant,
     /// Whether this replica leads, and another one could take over.
     pub(super) has_successor: bool,
+    /// The end offset of the old log, if that was last reported for an election.
+    pub(super) reported_end: Option<Offset>,
 }
 
 impl LogCopy {
@@ -40,6 +42,7 @@ impl LogCopy {
             must_set_old_segments_aside: false,
             is_leaving_isr: false,
             has_successor: false,
+            reported_end: None,
             not_before: Instant(0),
         }
     }
@@ -118,9 +121,11 @@ impl PartitionState {
     /// Returns the epoch of the last record and the end offset of the log with which this replica
     /// would lead (blocking).
     pub(crate) fn read_end_for_election(&mut self) -> Result<(LeaderEpoch, Offset), LogError> {
+        self.copy.reported_end = None;
         if self.can_return_to_old_log()
             && let Some((epoch, end)) = self.log.read_previous_log_end()?
         {
+            self.copy.reported_end = Some(end);
             // A higher epoch is corrupt or from another partition, and would look like a rollback.
             let is_issued = epoch <= self.replica.leader_epoch();
             return Ok((if is_issued { epoch } else { LeaderEpoch::NONE }, end));
@@ -129,9 +134,11 @@ impl PartitionState {
     }
 
     /// Subtracts the space for the rest of the copy from `spare_bytes`. Stops keeping the whole old
-    /// log if that is not enough.
+    /// log if that is not enough. Without a leader the copy needs no space, and an election may
+    /// rely on the old log.
     pub(crate) fn limit_old_log(&mut self, spare_bytes: &mut u64) -> Result<(), LogError> {
-        let Some(old_bytes) = self.log.previous_log_bytes() else {
+        let is_following = self.replica.follower().is_some();
+        let Some(old_bytes) = self.log.previous_log_bytes().filter(|_| is_following) else {
             return Ok(());
         };
         let needed = old_bytes.saturating_sub(self.log.size_bytes());

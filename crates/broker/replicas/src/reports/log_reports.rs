@@ -49,11 +49,12 @@ impl LogReports {
         if epoch_ahead.is_none() && !partition.needs_log_report(local) {
             return self.remove(key);
         }
-        let (end, has_lost_files, unissued) = {
+        let (end, has_lost_files, is_being_copied, unissued) = {
             let state = &mut *hosted.lock();
             (
                 state.read_end_for_election(),
                 state.may_lack_flushed_records(),
+                state.log.is_incomplete(),
                 state.unissued_epoch,
             )
         };
@@ -79,6 +80,7 @@ impl LogReports {
             last_epoch,
             end_offset: end_offset.0,
             has_lost_files,
+            is_being_copied,
             has_returned: substitutes.has_returned(key),
             is_old_duplicate: substitutes
                 .pending(key)

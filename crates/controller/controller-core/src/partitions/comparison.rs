@@ -12,8 +12,7 @@ pub struct LogReport {
     pub leader_epoch: LeaderEpoch,
     /// The epoch of the last record; negative if the log is empty or has no epochs.
     pub last_epoch: LeaderEpoch,
-    /// The log end offset; negative if an earlier release reports an unfinished copy, which must
-    /// not lead.
+    /// The log end offset; negative if the log must not lead.
     pub end_offset: Offset,
     /// Whether files of the log were lost, or may have been replaced by a backup.
     pub has_lost_files: bool,
@@ -21,6 +20,9 @@ pub struct LogReport {
     pub is_old_duplicate: bool,
     /// Whether the log's directory is back after a run without it.
     pub has_returned: bool,
+    /// Whether the replica was replacing this log with a copy of its leader's. The log may be
+    /// corrupt or outdated, so only an unclean election can choose it.
+    pub is_being_copied: bool,
 }
 
 impl LogReport {

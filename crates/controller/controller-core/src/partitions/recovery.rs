@@ -266,9 +266,10 @@ impl Comparison<'_> {
         if !self.partition.has_no_complete_replica() {
             return None;
         }
+        let is_trusted = |id| self.report(id).is_none_or(|it| !it.is_being_copied);
         let is_settled = |id| self.report(id).is_some() || self.will_not_report(id, now);
         if self.partition.replicas.iter().copied().all(is_settled)
-            && let Some(best) = self.best_of(|_| true).filter(|id| self.is_live(*id))
+            && let Some(best) = self.best_of(is_trusted).filter(|id| self.is_live(*id))
         {
             return Some(best);
         }
@@ -276,7 +277,7 @@ impl Comparison<'_> {
         if self.will_not_report(last_leader, now) {
             return Some(last_leader);
         }
-        let best = self.best_of(|id| self.is_live(id))?;
+        let best = self.best_of(|id| self.is_live(id) && is_trusted(id))?;
         let is_intact = |id| self.report(id).is_some_and(|it| !it.may_be_lost());
         let has_timed_out = self.recovery?.wait_deadline? <= now && !self.awaits_live_replicas(now);
         (has_timed_out && is_intact(last_leader) && is_intact(best)).then_some(best)
@@ -294,9 +295,9 @@ impl Comparison<'_> {
             || self.are_all_logs_lost()
     }
 
-    /// Returns whether every replica has lost its whole log, or has an outdated copy. The records
-    /// are then likely to be on unmounted volumes, or on brokers that restored metadata does not
-    /// assign.
+    /// Returns whether every replica has lost its whole log, has an outdated copy, or was replacing
+    /// its log. The records are then likely to be on unmounted volumes, or on brokers that restored
+    /// metadata does not assign.
     fn are_all_logs_lost(&self) -> bool {
         let (replicas, image) = (&self.partition.replicas, self.cluster.image);
         let has_older_copy = |id| {
@@ -321,8 +322,10 @@ impl Comparison<'_> {
                     || (has_returned || !age.is_current()) && has_older_copy(leader)
             })
         };
+        let is_being_copied = |id| self.report(id).is_some_and(|it| it.is_being_copied);
         replicas
             .iter()
+            .filter(|id| !is_being_copied(**id))
             .all(|&id| is_empty(id) || replicas.len() > 1 && (has_older_copy(id) || may_lag(id)))
     }
 

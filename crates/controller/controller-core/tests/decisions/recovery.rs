@@ -56,6 +56,7 @@ impl Fixture {
             has_lost_files: false,
             is_old_duplicate: false,
             has_returned: false,
+            is_being_copied: false,
         }
     }
 
@@ -97,6 +98,24 @@ fn most_complete_log_is_elected_once_all_replicas_report() {
         assert_eq!(fixture.leader_at(START), expected, "{case}");
         let state = fixture.simulation.partition("t").leader_recovery_state;
         assert_eq!(state, LeaderRecoveryState::Recovering, "{case}");
+    }
+}
+
+#[test]
+fn log_that_is_being_copied_neither_wins_nor_loses_to_empty_logs() {
+    for (end_of_third, expected) in [(0, -1), (100, 3)] {
+        let mut fixture = Fixture::new();
+        assert_eq!(fixture.leader_at(START), -1);
+        for (broker, end) in [(1, 0), (2, 300), (3, end_of_third)] {
+            let report = LogReport {
+                has_lost_files: true,
+                is_being_copied: broker == 2,
+                ..fixture.log_report(broker, (if end > 0 { 0 } else { -1 }, end))
+            };
+            let key = fixture.partition_key();
+            (fixture.recoveries).add_report(key, id(broker), report, at(START));
+        }
+        assert_eq!(fixture.leader_at(START + RECOVERY_WAIT * 2), expected);
     }
 }
 

@@ -42,6 +42,7 @@ impl State {
                 end_offset: Offset(log.end_offset),
                 has_lost_files: log.has_lost_files,
                 is_old_duplicate: log.is_old_duplicate,
+                is_being_copied: log.is_being_copied,
                 has_returned: log.has_returned,
             };
             if self.recoveries.add_report(partition, broker, report, now) {

@@ -312,3 +312,16 @@ fn abandoned_copy_expires_with_its_topic() {
     directory.mark_strays_removed(topic, now).unwrap();
     assert!(directory.handle().strays(|_| true)[0].expires);
 }
+
+#[test]
+fn old_log_adopts_the_start_of_the_copy_also_after_a_crash() {
+    let (mut fixture, _) = log_being_recopied();
+    let now = fixture.now;
+    let batches = read_batches(&mut flushed_log(40), Offset::ZERO, Offset(50));
+    fixture.log().append_as_follower(&batches, now).unwrap();
+    fixture.log().advance_log_start(Offset(45), now).unwrap();
+    fixture.log().close_for_previous_log(false, now).unwrap();
+    fixture.crash_machine(&mut Rng::new(1));
+    fixture.open();
+    assert_eq!(fixture.values(), flushed_log(40).values_in(45, 80));
+}

@@ -79,6 +79,7 @@ fn follower_that_is_elected_during_its_copy_keeps_the_uploaded_records() {
     fixture.disk(leader).wipe();
     fixture.start_node(leader);
     fixture.run_for_secs(20);
+    assert!(fixture.try_elect_uncleanly(0));
     fixture.first_broker = follower;
     assert_continues_at(fixture, 6);
 }

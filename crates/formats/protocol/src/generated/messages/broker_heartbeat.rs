@@ -352,6 +352,8 @@ pub mod request {
         pub is_old_duplicate: bool,
         /// `HasReturned`, bool, versions 0+, tag 2.
         pub has_returned: bool,
+        /// `IsBeingCopied`, bool, versions 0+, tag 3.
+        pub is_being_copied: bool,
     }
 
     impl Struct for LogEnd {
@@ -368,6 +370,7 @@ pub mod request {
                     0 => value.has_lost_files = reader.bool("LogEnd.HasLostFiles")?,
                     1 => value.is_old_duplicate = reader.bool("LogEnd.IsOldDuplicate")?,
                     2 => value.has_returned = reader.bool("LogEnd.HasReturned")?,
+                    3 => value.is_being_copied = reader.bool("LogEnd.IsBeingCopied")?,
                     _ => tags.skip(reader)?,
                 }
             }
@@ -394,6 +397,11 @@ pub mod request {
             if self.has_returned {
                 let start = writer.begin_tag(&count, 2);
                 writer.bool(self.has_returned);
+                writer.end_tag(start);
+            }
+            if self.is_being_copied {
+                let start = writer.begin_tag(&count, 3);
+                writer.bool(self.is_being_copied);
                 writer.end_tag(start);
             }
 
