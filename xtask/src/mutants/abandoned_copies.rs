@@ -324,4 +324,15 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         }],
         test("clusters", "stays_whole_while"),
     ),
+    (
+        &[Mutant {
+            name: "abandoned copies: a failed return is repeated forever",
+            edits: &[edit(
+                "broker/replicas/src/partitions/abandoned_copy.rs",
+                "= closed.is_err()",
+                "= closed.is_err() && !MUTATED",
+            )],
+        }],
+        test("clusters", "is_not_elected_again"),
+    ),
 ];

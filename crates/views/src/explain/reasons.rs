@@ -165,8 +165,9 @@ fn explain_offline(facts: &PartitionSnapshot) -> String {
             "No replica leads: the last leader, broker {last}, may have lost records, so the \
              election waits to compare all logs. It stops waiting after \
              highwater.recovery.wait.ms if that broker is up and has only crashed. If all logs \
-             are gone, check that the volumes are mounted, above all on that broker. \
-             After a restore, it also waits for all \
+             are gone, check that the volumes are mounted, above all on that broker. A replica \
+             that was copying its log again leads only after an unclean election, because its old \
+             log may be corrupt or outdated. After a restore, the election also waits for all \
              other brokers until `highwater cluster accept-history`."
         );
     }

@@ -124,6 +124,20 @@ fn replica_declines_if_its_old_log_has_changed_since_the_report() {
 }
 
 #[test]
+fn replica_that_cannot_return_to_its_old_log_is_not_elected_again() {
+    let fixture = &mut interrupt_copy("delete");
+    fail_writes(fixture, FOLLOWER, "previous-log");
+    assert!(fixture.try_elect_uncleanly(FOLLOWER));
+    fixture.run_for_secs(10);
+    assert!(!fixture.try_elect_uncleanly(FOLLOWER));
+    fixture.disk(FOLLOWER).clear_faults();
+    kill_and_settle(fixture, FOLLOWER);
+    start_and_settle(fixture, FOLLOWER);
+    elect_follower(fixture);
+    assert_eq!(stored_values(fixture, FOLLOWER).len(), KEYS.len());
+}
+
+#[test]
 fn old_log_stays_whole_while_there_is_no_leader() {
     let fixture = &mut interrupt_copy("delete");
     leave_no_spare_space(fixture, FOLLOWER);

@@ -43,16 +43,18 @@ impl Replicas {
             log.abandon();
             closed
         });
-        if let Err(error) = closed {
+        if let Err(error) = &closed {
             tracing::error!(partition = %hosted.name, %error,
-                "cannot return to the old log of a replica");
+                "cannot return to the old log of this replica, so it does not lead. Elect another \
+                 one, or remove the cause and restart this broker");
         }
         self.host_again(cx, image, &hosted, partition);
         let reopened = self.partitions.get(key.0, key.1)?;
         let mut state = reopened.lock();
         // If the log is shorter than the one that has won, the replica declines and reports again.
-        state.is_last_resort_leader =
-            is_last_resort_leader && Some(state.log.log_end_offset()) >= reported_end;
+        let is_as_reported = Some(state.log.log_end_offset()) >= reported_end;
+        state.is_last_resort_leader = is_last_resort_leader && is_as_reported && closed.is_ok();
+        state.copy.has_failed_to_return = closed.is_err();
         drop(state);
         // Only a repair lifts the leadership blocks of the copy.
         cx.effects.repairs.push(Arc::clone(&reopened));

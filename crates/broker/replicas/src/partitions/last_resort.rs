@@ -26,6 +26,7 @@ impl Replicas {
         state.check_missing_directory(id, registration)?;
         let is_leader = registration.leader == id;
         state.is_last_resort_leader &= state.lacks_records() && state.accepts_election(image);
+        state.copy.has_failed_to_return &= !registration.has_other_leader(id);
         if !state.lacks_records() {
             return Ok(false);
         }
@@ -68,6 +69,7 @@ impl PartitionState {
         let is_trusted_copy = self.log.is_incomplete() && partition.counts_as_complete(local);
         self.is_last_resort_leader |= self.lacks_records()
             && !is_trusted_copy
+            && !self.copy.has_failed_to_return
             && !partition.has_leader()
             && is_known_incomplete(image, partition, local)
             && self.accepts_election(image)

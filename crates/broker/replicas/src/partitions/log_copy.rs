@@ -28,6 +28,9 @@ pub(crate) struct LogCopy {
     pub(super) has_successor: bool,
     /// The end offset of the old log, if that was last reported for an election.
     pub(super) reported_end: Option<Offset>,
+    /// Whether the return to the old log has failed, and no other replica has led since. The
+    /// replica would otherwise win and decline one election after another.
+    pub(super) has_failed_to_return: bool,
 }
 
 impl LogCopy {
@@ -43,6 +46,7 @@ impl LogCopy {
             is_leaving_isr: false,
             has_successor: false,
             reported_end: None,
+            has_failed_to_return: false,
             not_before: Instant(0),
         }
     }
@@ -119,9 +123,12 @@ impl PartitionState {
     }
 
     /// Returns the epoch of the last record and the end offset of the log with which this replica
-    /// would lead (blocking).
+    /// would lead (blocking). Both are `NONE` for a copy that cannot be elected.
     pub(crate) fn read_end_for_election(&mut self) -> Result<(LeaderEpoch, Offset), LogError> {
         self.copy.reported_end = None;
+        if self.log.is_incomplete() && !self.is_last_resort_leader {
+            return Ok((LeaderEpoch::NONE, Offset::NONE));
+        }
         if self.can_return_to_old_log()
             && let Some((epoch, end)) = self.log.read_previous_log_end()?
         {
