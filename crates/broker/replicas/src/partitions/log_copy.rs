@@ -17,7 +17,7 @@ pub(crate) struct LogCopy {
     /// Whether a response has shown where the leader's log starts.
     has_seen_leader_start: bool,
     /// Whether the old segments must be set aside: there was an unclean election during the copy,
-    /// or the leader lacks their oldest records.
+    /// the leader lacks their oldest records, or this replica leads with the unfinished copy.
     pub(super) must_set_old_segments_aside: bool,
     /// Whether the replica is leaving the ISR for a copy, on the assumption that enough others
     /// stay.
