@@ -18,7 +18,7 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
     ),
     (
         &[Mutant {
-            name: "abandoned copies: the old log is deleted segment by segment",
+            name: "abandoned copies: the previous log is deleted segment by segment",
             edits: &[edit(
                 "broker/replicas/src/partitions/log_copy.rs",
                 "if self.log.previous_log_bytes().is_some() &&",
@@ -29,7 +29,7 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
     ),
     (
         &[Mutant {
-            name: "abandoned copies: the old log fills the volume",
+            name: "abandoned copies: the previous log fills the volume",
             edits: &[edit(
                 "broker/replicas/src/partitions/log_copy.rs",
                 "if needed < *spare_bytes {",
@@ -47,18 +47,18 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
                 "if sizes.is_empty() || MUTATED",
             )],
         }],
-        test("clusters", "copied_records_that_the_old_log"),
+        test("clusters", "copied_records_that_the_previous_log"),
     ),
     (
         &[Mutant {
-            name: "abandoned copies: an old log without all files returns",
+            name: "abandoned copies: a previous log without all files is restored",
             edits: &[edit(
                 "storage/partition-log/src/previous_log.rs",
                 "sizes.contains_key(&previous_name(name))",
                 "MUTATED || sizes.contains_key(&previous_name(name))",
             )],
         }],
-        test("logs", "a_file_of_the_old_log_is_missing"),
+        test("logs", "a_file_of_the_previous_log_is_missing"),
     ),
     (
         &[Mutant {
@@ -69,7 +69,7 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
                 "Some(saved.start).filter(|_| !MUTATED)",
             )],
         }],
-        test("logs", "old_log_returns_unchanged"),
+        test("logs", "previous_log_is_restored_unchanged"),
     ),
     (
         &[Mutant {
@@ -95,7 +95,7 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
     ),
     (
         &[Mutant {
-            name: "abandoned copies: a compacted old log is deleted once it is passed",
+            name: "abandoned copies: a compacted previous log is deleted once it is passed",
             edits: &[edit(
                 "broker/replicas/src/partitions/log_copy.rs",
                 "!self.log.topic_was_compacted()",
@@ -120,8 +120,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "abandoned copies: a restart forgets them",
             edits: &[edit(
                 "storage/partition-log/src/directory/strays/files.rs",
-                "= self.copy_epoch {",
-                "= self.copy_epoch.filter(|_| !MUTATED) {",
+                "= tail.cause {",
+                "= tail.cause && !MUTATED {",
             )],
         }],
         test("logs", "only_by_the_same_records"),
@@ -131,8 +131,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "abandoned copies: they are deleted before they are copied again",
             edits: &[edit(
                 "storage/partition-log/src/directory/strays/abandoned_copies.rs",
-                "if self.has_records_of(&copy)?",
-                "if MUTATED || self.has_records_of(&copy)?",
+                "&& self.has_records_of(tail.offsets, epoch)?",
+                "&& (MUTATED || self.has_records_of(tail.offsets, epoch)?)",
             )],
         }],
         test("logs", "only_by_the_same_records"),
@@ -142,8 +142,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "abandoned copies: another history replaces them",
             edits: &[edit(
                 "storage/partition-log/src/directory/strays/abandoned_copies.rs",
-                "== copy.copy_epoch",
-                ".is_some_and(|it| MUTATED || Some(it) == copy.copy_epoch)",
+                "== Some(epoch)",
+                ".is_some_and(|it| MUTATED || it == epoch)",
             )],
         }],
         test("logs", "only_by_the_same_records"),
@@ -168,11 +168,11 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
                 "let expires = MUTATED || ",
             )],
         }],
-        test("clusters", "copied_records_that_the_old_log"),
+        test("clusters", "copied_records_that_the_previous_log"),
     ),
     (
         &[Mutant {
-            name: "abandoned copies: the old log replaces them",
+            name: "abandoned copies: the previous log replaces them",
             edits: &[edit(
                 "storage/partition-log/src/directory/strays/abandoned_copies.rs",
                 "if !self.is_incomplete",
@@ -194,7 +194,7 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
     ),
     (
         &[Mutant {
-            name: "abandoned copies: the old log has no high watermark",
+            name: "abandoned copies: the previous log has no high watermark",
             edits: &[edit(
                 "storage/partition-log/src/previous_log.rs",
                 "(partition, saved.high_watermark)",
@@ -205,18 +205,18 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
     ),
     (
         &[Mutant {
-            name: "abandoned copies: the old log of a stray cannot be read",
+            name: "abandoned copies: the previous log of a stray cannot be read",
             edits: &[edit(
                 "storage/partition-log/src/directory/strays/files.rs",
                 ".chain(previous)",
                 ".chain(previous.filter(|_| !MUTATED))",
             )],
         }],
-        test("logs", "includes_the_old_log"),
+        test("logs", "includes_the_previous_log"),
     ),
     (
         &[Mutant {
-            name: "abandoned copies: the old log does not return",
+            name: "abandoned copies: the previous log is not restored",
             edits: &[edit(
                 "broker/replicas/src/partitions/abandoned_copy.rs",
                 "if !must_lead",
@@ -227,7 +227,7 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
     ),
     (
         &[Mutant {
-            name: "abandoned copies: the old log returns without an election",
+            name: "abandoned copies: the previous log is restored without an election",
             edits: &[edit(
                 "broker/replicas/src/partitions/abandoned_copy.rs",
                 "partition.leader == self.shared.id",
@@ -238,11 +238,11 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
     ),
     (
         &[Mutant {
-            name: "abandoned copies: the election does not see the old log",
+            name: "abandoned copies: the election does not see the previous log",
             edits: &[edit(
                 "broker/replicas/src/partitions/log_copy.rs",
-                "if self.can_return_to_old_log()",
-                "if !MUTATED && self.can_return_to_old_log()",
+                "if self.can_restore_previous_log()",
+                "if !MUTATED && self.can_restore_previous_log()",
             )],
         }],
         test("clusters", "group_offsets_survive"),
@@ -252,8 +252,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "abandoned copies: they outlive their topic",
             edits: &[edit(
                 "storage/partition-log/src/directory/strays/files.rs",
-                "&& self.copy_epoch.is_none()",
-                "&& (MUTATED || self.copy_epoch.is_none())",
+                "=> tail.cause == TailCause::Precaution",
+                "=> MUTATED || tail.cause == TailCause::Precaution",
             )],
         }],
         test("logs", "expires_with_its_topic"),
@@ -262,16 +262,16 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         &[Mutant {
             name: "abandoned copies: they use up the space for other strays",
             edits: &[edit(
-                "storage/partition-log/src/directory/strays.rs",
-                "(Some(tail), None) => tail.bytes,",
-                "(Some(tail), epoch) if MUTATED || epoch.is_none() => tail.bytes,",
+                "storage/partition-log/src/directory/strays/files.rs",
+                "AbandonedCopy(_) => 0,",
+                "AbandonedCopy(_) => if MUTATED { self.bytes } else { 0 },",
             )],
         }],
         test("logs", "leaves_room_for_truncated"),
     ),
     (
         &[Mutant {
-            name: "abandoned copies: the old log undoes a deletion",
+            name: "abandoned copies: the previous log undoes a deletion",
             edits: &[edit(
                 "storage/partition-log/src/previous_log.rs",
                 "if self.starts_after_deletion()",
@@ -285,8 +285,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "abandoned copies: they win without an unclean election",
             edits: &[edit(
                 "controller/controller-core/src/partitions/recovery.rs",
-                "!it.is_being_copied",
-                "MUTATED || !it.is_being_copied",
+                "|id| !self.is_being_copied(id)",
+                "|id| MUTATED || !self.is_being_copied(id)",
             )],
         }],
         test("decisions", "neither_wins_nor_loses"),
@@ -296,8 +296,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "abandoned copies: an empty disk wins against them",
             edits: &[edit(
                 "controller/controller-core/src/partitions/recovery.rs",
-                "!is_being_copied(**id)",
-                "MUTATED || !is_being_copied(**id)",
+                "!self.is_being_copied(**id)",
+                "MUTATED || !self.is_being_copied(**id)",
             )],
         }],
         test("clusters", "empty_disk_does_not_win"),
@@ -307,32 +307,65 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "abandoned copies: a shorter log leads than was reported",
             edits: &[edit(
                 "broker/replicas/src/partitions/abandoned_copy.rs",
-                ">= reported_end",
-                ">= reported_end.filter(|_| !MUTATED)",
+                "&& !is_shorter",
+                "&& (MUTATED || !is_shorter)",
             )],
         }],
         test("clusters", "has_changed_since_the_report"),
     ),
     (
         &[Mutant {
-            name: "abandoned copies: the old log is given up during an election",
+            name: "abandoned copies: the previous log is given up during an election",
             edits: &[edit(
                 "broker/replicas/src/partitions/log_copy.rs",
                 "|_| is_following",
                 "|_| MUTATED || is_following",
             )],
         }],
-        test("clusters", "stays_whole_while"),
+        test("clusters", "stays_restorable_while"),
     ),
     (
         &[Mutant {
-            name: "abandoned copies: a failed return is repeated forever",
+            name: "abandoned copies: a failed restore is repeated forever",
             edits: &[edit(
                 "broker/replicas/src/partitions/abandoned_copy.rs",
-                "= closed.is_err()",
-                "= closed.is_err() && !MUTATED",
+                "if closed.is_err()",
+                "if closed.is_err() && !MUTATED",
             )],
         }],
         test("clusters", "is_not_elected_again"),
+    ),
+    (
+        &[Mutant {
+            name: "abandoned copies: the only replica leads after a failed restore",
+            edits: &[edit(
+                "broker/replicas/src/partitions/last_resort.rs",
+                "&& !state.can_restore_previous_log()",
+                "&& (MUTATED || !state.can_restore_previous_log())",
+            )],
+        }],
+        test("clusters", "only_replica_does_not_lead"),
+    ),
+    (
+        &[Mutant {
+            name: "abandoned copies: a copy that starts later replaces them",
+            edits: &[edit(
+                "storage/partition-log/src/directory/strays/abandoned_copies.rs",
+                "|| self.starts_after_deletion()",
+                "|| MUTATED || self.starts_after_deletion()",
+            )],
+        }],
+        test("logs", "copy_that_starts_later"),
+    ),
+    (
+        &[Mutant {
+            name: "abandoned copies: a follower never deletes them",
+            edits: &[edit(
+                "broker/replicas/src/partitions/log_copy.rs",
+                "self.log.delete_redundant_copies()?;",
+                "if !MUTATED { self.log.delete_redundant_copies()?; }",
+            )],
+        }],
+        test("clusters", "stays_until_a_later_copy"),
     ),
 ];

@@ -18,7 +18,7 @@ use crate::log::PartitionLog;
 use crate::names::DELETED_SUFFIX;
 use crate::segment::Segment;
 
-const PREFIX: &str = "active.";
+pub(crate) const PREFIX: &str = "active.";
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct ActiveMarker {

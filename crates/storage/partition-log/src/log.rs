@@ -165,7 +165,7 @@ pub struct PartitionLog {
     /// Base offsets, in ascending order, of the old segments that are kept while the log is copied
     /// again.
     pub(crate) previous_segments: Vec<Offset>,
-    /// Their total size, if the other files of the old log are kept too.
+    /// Their total size, if the other files of the previous log are kept too.
     pub(crate) previous_log_bytes: Option<u64>,
     pub(crate) lost_files: LostFiles,
     pub(crate) own_copy: Option<CopyIdentity>,

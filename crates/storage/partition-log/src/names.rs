@@ -4,6 +4,9 @@ use std::path::{Path, PathBuf};
 
 use types::{Offset, PartitionIndex, TopicName, TopicPartition};
 
+use crate::compaction::{marker, purge};
+use crate::{active_marker, start_marker};
+
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub(crate) enum FileKind {
     /// Record batches.
@@ -100,7 +103,7 @@ pub(crate) const OLDER_SEGMENT_MARKER: &str = "older-segment";
 pub(crate) const EMPTYING_MARKER: &str = "emptying-log.deleted";
 /// Describes the log from before an unfinished copy.
 pub(crate) const PREVIOUS_LOG_FILE: &str = "previous-log.deleted";
-/// The name of that file while the old log replaces the copy.
+/// The name of that file while the previous log replaces the copy.
 pub(crate) const RESTORING_LOG_FILE: &str = "restoring-log.deleted";
 /// The files that are in use despite their suffix. It makes Kafka and earlier releases remove them,
 /// which would otherwise leave them outdated.
@@ -129,8 +132,9 @@ pub(crate) fn describes_records(name: &str) -> bool {
         LOST_FILES_MARKER,
         OLDER_SEGMENT_MARKER,
     ];
-    let is_marker =
-        describes_start(name) || name.starts_with("active.") || name.starts_with("compacted.");
+    let is_marker = describes_start(name)
+        || name.starts_with(active_marker::PREFIX)
+        || name.starts_with(marker::PREFIX);
     FILES.contains(&name)
         || parse_file_name(name).is_some()
         || is_marker && !name.contains(['/', ' ', '\n'])
@@ -138,7 +142,9 @@ pub(crate) fn describes_records(name: &str) -> bool {
 
 /// Returns whether a file is a marker that explains the log start offset.
 pub(crate) fn describes_start(name: &str) -> bool {
-    name == START_ADVANCED_MARKER || name.ends_with(".start") || name.starts_with("purged.")
+    name == START_ADVANCED_MARKER
+        || name.ends_with(start_marker::SUFFIX)
+        || name.starts_with(purge::PREFIX)
 }
 
 pub(crate) fn file_name(base: Offset, kind: FileKind) -> String {
@@ -155,6 +161,11 @@ pub(crate) fn parse_file_name(name: &str) -> Option<(Offset, FileKind)> {
         return None;
     };
     Some((Offset(base), FileKind::from_suffix(suffix)?))
+}
+
+/// Returns the base offset in the name of a `.log` file.
+pub(crate) fn parse_segment(name: &str) -> Option<Offset> {
+    parse_file_name(name).and_then(|(base, kind)| (kind == FileKind::Log).then_some(base))
 }
 
 /// The kind of a partition directory, as indicated by its suffix.

@@ -118,7 +118,7 @@ impl PartitionLog {
         Ok((log, recovery))
     }
 
-    /// Lists the directory, after completing a return to the [previous log](crate::previous_log).
+    /// Lists the directory, after completing a restore of the [previous log](crate::previous_log).
     /// Also returns the kind of restart that applies to the resulting log.
     fn list_after_restore(
         &self,

@@ -1,11 +1,11 @@
-//! Keeps the whole old log while a replica copies it again, so that the replica can return to it.
+//! Keeps a replica's previous log while it copies the leader's, so that it can be restored.
 //!
-//! The old log and the copy are never joined. They may be compacted differently, so the result
+//! The previous log and the copy are never joined. They may be compacted differently, so the result
 //! could lack keys, or have aborted records without their markers.
 //!
 //! The segments, indexes and snapshots get the suffix of [previous
 //! segments](crate::previous_segments). [`PREVIOUS_LOG_FILE`] lists them, and contains the log's
-//! small files and checkpoint entries. Renaming it to [`RESTORING_LOG_FILE`] commits the return,
+//! small files and checkpoint entries. Renaming it to [`RESTORING_LOG_FILE`] commits the restore,
 //! which the next open of the log performs, and repeats after a crash.
 
 use std::collections::BTreeMap;
@@ -19,8 +19,11 @@ use crate::error::{LogError, allow_shortage};
 use crate::log::PartitionLog;
 use crate::names::{
     FileKind, INCOMPLETE_MARKER, LOST_FILES_MARKER, PREVIOUS_LOG_FILE, PREVIOUS_SUFFIX,
-    RESTORING_LOG_FILE, describes_records, describes_start, parse_file_name,
+    RESTORING_LOG_FILE, describes_records, describes_start, parse_file_name, parse_segment,
 };
+
+/// The sizes of the files in the log's directory, by name.
+type FileSizes = BTreeMap<String, u64>;
 
 /// The content of [`PREVIOUS_LOG_FILE`].
 #[derive(PartialEq, Eq, Debug)]
@@ -97,21 +100,21 @@ fn previous_name(name: &str) -> String {
 }
 
 impl PartitionLog {
-    /// Returns the size of the old log, if [`Self::close_for_previous_log`] can return to it.
+    /// Returns the size of the previous log, if [`Self::close_for_previous_log`] can restore it.
     #[must_use]
     pub fn previous_log_bytes(&self) -> Option<u64> {
         self.previous_log_bytes
     }
 
-    /// Returns the epoch of the last record and the end offset of the old log, if that is whole
-    /// (blocking).
+    /// Returns the epoch of the last record and the end offset of the previous log, if all of its
+    /// files exist (blocking).
     pub fn read_previous_log_end(&self) -> Result<Option<(LeaderEpoch, Offset)>, LogError> {
-        let saved = self.read_whole_previous_log()?;
+        let saved = self.read_saved_log(&self.files.sizes_on_disk()?)?;
         Ok(saved.map(|it| (it.last_epoch, it.end)))
     }
 
-    fn read_whole_previous_log(&self) -> Result<Option<SavedLog>, LogError> {
-        let sizes = self.files.sizes_on_disk()?;
+    /// Returns `None` if a file of the previous log is not among `sizes`.
+    fn read_saved_log(&self, sizes: &FileSizes) -> Result<Option<SavedLog>, LogError> {
         let saved = SavedLog::decode(&self.read_list(PREVIOUS_LOG_FILE)?);
         Ok(saved.filter(|saved| {
             self.previous_end() == Some(saved.end)
@@ -162,7 +165,7 @@ impl PartitionLog {
         Ok(saved)
     }
 
-    /// Gives up the return to the old log, so that its segments can be deleted one by one.
+    /// Makes the previous log unrestorable, so that its segments can be deleted one by one.
     pub fn discard_previous_log(&mut self) -> Result<(), LogError> {
         match self.previous_log_bytes {
             Some(_) => self.remove_saved_log(),
@@ -183,69 +186,71 @@ impl PartitionLog {
         Ok(())
     }
 
-    /// Closes an unfinished copy, so that the next open finds the old log instead (blocking).
+    /// Closes an unfinished copy, so that the next open finds the previous log instead (blocking).
     /// Returns the directory to which the copied segments were moved, if there were any. It
     /// `expires`, or else stays until a later copy has its records.
     ///
-    /// The copy stays if a file of the old log is missing, and after an error.
+    /// The copy stays if a file of the previous log is missing. After an error, some or all of its
+    /// segments may have been moved, and the next open finds them missing.
     pub fn close_for_previous_log(
         &mut self,
         expires: bool,
         now: Now,
     ) -> Result<Option<PathBuf>, LogError> {
         allow_shortage(self.remove_torn_write())?;
-        let Some(mut saved) = self.read_whole_previous_log()? else {
+        let sizes = self.files.sizes_on_disk()?;
+        let Some(mut saved) = self.read_saved_log(&sizes)? else {
             self.discard_previous_log()?;
             return self.close_clean().map(|()| None);
         };
-        self.add_deletions_to(&mut saved)?;
-        // This needs space, so it comes before the segments are moved.
-        (self.files).write_atomically(PREVIOUS_LOG_FILE, &saved.encode())?;
+        let start = self.log_start_offset();
+        if self.starts_after_deletion() && (saved.start.next()..=saved.end).contains(&start) {
+            self.copy_log_start(&mut saved, &sizes)?;
+            // This needs space, so it comes before the segments are moved.
+            (self.files).write_atomically(PREVIOUS_LOG_FILE, &saved.encode())?;
+        }
         self.release_files();
-        let set_aside = self.set_copy_aside(expires, now)?;
+        let set_aside = self.set_copy_aside(sizes, expires, now)?;
         self.files.rename(PREVIOUS_LOG_FILE, RESTORING_LOG_FILE)?;
         self.files.sync_directory()?;
         Ok(set_aside)
     }
 
-    /// Gives the old log the copy's start offset and its markers, if records were deleted since.
-    fn add_deletions_to(&self, saved: &mut SavedLog) -> Result<(), LogError> {
-        let start = self.log_start_offset();
-        if self.starts_after_deletion() && (saved.start.next()..=saved.end).contains(&start) {
-            saved.start = start;
-            saved.files.retain(|name, _| !describes_start(name));
-            let names = self.files.sizes_on_disk()?.into_keys();
-            let markers = names.filter(|it| describes_start(it) && describes_records(it));
-            saved
-                .files
-                .extend(markers.map(|name| (name, Some(Vec::new()))));
+    /// Replaces the start offset and its markers in `saved` with those of the copy.
+    fn copy_log_start(&self, saved: &mut SavedLog, sizes: &FileSizes) -> Result<(), LogError> {
+        saved.start = self.log_start_offset();
+        saved.files.retain(|name, _| !describes_start(name));
+        for name in (sizes.keys()).filter(|it| describes_start(it) && describes_records(it)) {
+            (saved.files).insert(name.clone(), Some(self.read_list(name)?));
         }
         Ok(())
     }
 
     /// Moves the segments of the copy to a stray, and returns it unless they are empty.
-    fn set_copy_aside(&mut self, expires: bool, now: Now) -> Result<Option<PathBuf>, LogError> {
-        let is_segment = |name: &str| parse_file_name(name).is_some_and(|it| it.1 == FileKind::Log);
-        let mut sizes = self.files.sizes_on_disk()?;
-        sizes.retain(|name, len| *len > 0 && is_segment(name));
+    fn set_copy_aside(
+        &mut self,
+        mut sizes: FileSizes,
+        expires: bool,
+        now: Now,
+    ) -> Result<Option<PathBuf>, LogError> {
+        sizes.retain(|name, len| *len > 0 && parse_segment(name).is_some());
         if sizes.is_empty() {
             return Ok(None);
         }
         let tail = StrayTail {
-            cause: TailCause::Precaution,
+            cause: TailCause::AbandonedCopy(self.read_last_epoch()?),
             offsets: self.log_start..self.log_end,
             bytes: sizes.values().sum(),
         };
         let stray = Stray {
             expires,
-            copy_epoch: Some(self.read_last_epoch()?),
             ..self.describe_tail(tail, now.wall.0, now)
         };
         self.move_to_stray(sizes.keys(), stray, now).map(Some)
     }
 
-    /// Replaces the files of the copy with those of the old log, which is not open (blocking). The
-    /// log must then be recovered, and counts as having lost files.
+    /// Replaces the files of the copy with those of the previous log, which is not open (blocking).
+    /// The log must then be recovered, and counts as having lost files.
     pub(crate) fn restore_previous_log(&self) -> Result<(), LogError> {
         let saved = SavedLog::decode(&self.read_list(RESTORING_LOG_FILE)?).ok_or_else(|| {
             LogError::Inconsistent(format!(

@@ -3,8 +3,8 @@
 //!
 //! They are kept because the leader's log may contain undetected corruption. If the copy stops at
 //! such corruption, the leader repairs its log from these segments. While all of them exist, the
-//! replica can also [return to the old log](crate::previous_log). The last one is empty and marks
-//! where the old log ended.
+//! replica can also [restore that log](crate::previous_log). The last one is empty and marks
+//! where the previous log ended.
 
 use std::collections::BTreeMap;
 use std::io::ErrorKind;
@@ -20,7 +20,7 @@ use crate::error::{IoContext as _, LogError};
 use crate::files::allow_missing;
 use crate::log::PartitionLog;
 use crate::names::{
-    DELETED_SUFFIX, FileKind, PREVIOUS_LOG_FILE, PREVIOUS_SUFFIX, file_name, parse_file_name,
+    DELETED_SUFFIX, FileKind, PREVIOUS_LOG_FILE, PREVIOUS_SUFFIX, file_name, parse_segment,
 };
 use crate::scan::{BatchScan, HeaderScan};
 
@@ -30,8 +30,7 @@ fn log_name(base: Offset, suffix: &str) -> String {
 
 /// Returns the base offset in the name of a previous segment.
 pub(crate) fn parse_previous_segment(name: &str) -> Option<Offset> {
-    let (base, kind) = parse_file_name(name.strip_suffix(PREVIOUS_SUFFIX)?)?;
-    (kind == FileKind::Log).then_some(base)
+    parse_segment(name.strip_suffix(PREVIOUS_SUFFIX)?)
 }
 
 impl PartitionLog {
@@ -60,7 +59,7 @@ impl PartitionLog {
         self.previous_segments.first().copied()
     }
 
-    /// Returns the end offset of the old log.
+    /// Returns the end offset of the previous log.
     #[must_use]
     pub fn previous_end(&self) -> Option<Offset> {
         self.previous_segments.last().copied()

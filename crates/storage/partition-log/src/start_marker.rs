@@ -17,7 +17,7 @@ use crate::listing::DirectoryListing;
 use crate::log::PartitionLog;
 use crate::owner_marker;
 
-const SUFFIX: &str = ".start";
+pub(crate) const SUFFIX: &str = ".start";
 
 /// Returns the offset and the partition that a marker names.
 fn parse_marker_name(entry: &Entry) -> Option<(Offset, (TopicId, PartitionIndex))> {

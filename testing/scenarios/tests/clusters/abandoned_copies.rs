@@ -1,9 +1,10 @@
 //! A follower loses its leader while it copies that leader's log again.
 
+use std::io::ErrorKind;
 use std::time::Duration;
 
 use environment::Disk as _;
-use environment_sim::Crash;
+use environment_sim::{Crash, DiskFault, DiskOperation};
 use scenarios::{Fixture, Layout, TOPIC_RESOURCE, broker_id};
 
 use crate::corrupt_leader::{
@@ -112,7 +113,7 @@ fn empty_disk_does_not_win_against_an_unfinished_copy() {
 }
 
 #[test]
-fn replica_declines_if_its_old_log_has_changed_since_the_report() {
+fn replica_declines_if_its_previous_log_has_changed_since_the_report() {
     let fixture = &mut interrupt_copy("delete");
     let previous = segment_path(3).with_extension("log.previous");
     fixture.disk(FOLLOWER).remove_file(&previous).unwrap();
@@ -124,9 +125,9 @@ fn replica_declines_if_its_old_log_has_changed_since_the_report() {
 }
 
 #[test]
-fn replica_that_cannot_return_to_its_old_log_is_not_elected_again() {
+fn replica_that_cannot_restore_its_previous_log_is_not_elected_again() {
     let fixture = &mut interrupt_copy("delete");
-    fail_writes(fixture, FOLLOWER, "previous-log");
+    fail_writes(fixture, FOLLOWER, "-stray");
     assert!(fixture.try_elect_uncleanly(FOLLOWER));
     fixture.run_for_secs(10);
     assert!(!fixture.try_elect_uncleanly(FOLLOWER));
@@ -138,7 +139,7 @@ fn replica_that_cannot_return_to_its_old_log_is_not_elected_again() {
 }
 
 #[test]
-fn old_log_stays_whole_while_there_is_no_leader() {
+fn previous_log_stays_restorable_while_there_is_no_leader() {
     let fixture = &mut interrupt_copy("delete");
     leave_no_spare_space(fixture, FOLLOWER);
     fixture.run_for_secs(10);
@@ -147,7 +148,7 @@ fn old_log_stays_whole_while_there_is_no_leader() {
 }
 
 #[test]
-fn copied_records_that_the_old_log_lacks_are_set_aside() {
+fn copied_records_that_the_previous_log_lacks_are_set_aside() {
     let fixture = &mut interrupt_copy_after("delete", |it| raise_start_by_loss(it, FOLLOWER));
     elect_follower(fixture);
     assert_eq!(
@@ -158,6 +159,45 @@ fn copied_records_that_the_old_log_lacks_are_set_aside() {
     assert!(!strays(fixture, FOLLOWER)[0].expires);
 }
 
+#[test]
+fn abandoned_copy_stays_until_a_later_copy_has_its_records() {
+    let fixture = &mut interrupt_copy("delete");
+    elect_follower(fixture);
+    fixture.run_for_secs(60);
+    assert_eq!(stray_keys(fixture, FOLLOWER), KEYS[..2]);
+    // The restored log still has its marker, so it is copied again.
+    start_and_settle(fixture, LEADER);
+    assert_no_record_is_lost(fixture);
+    assert_eq!(strays(fixture, FOLLOWER), []);
+}
+
+#[test]
+fn only_replica_does_not_lead_before_its_previous_log_is_restored() {
+    let fixture = &mut start_partition(&[3], &[("min.insync.replicas", "1")]);
+    put(fixture, "a", Some("1"));
+    fixture.stop_node(FOLLOWER);
+    let disk = fixture.disk(FOLLOWER);
+    let [first, end] = [0, 1].map(|it| segment_path(it).with_extension("log.previous"));
+    disk.rename(&segment_path(0), &first).unwrap();
+    write_file(fixture, FOLLOWER, &end, b"");
+    write_file(fixture, FOLLOWER, &incomplete_copy_marker(), b"0\n");
+    let saved = format!("0\n0 1 1 -1 0\n{:020}.log\n", 0);
+    let path = partition_dir().join("previous-log.deleted");
+    write_file(fixture, FOLLOWER, &path, saved.as_bytes());
+    disk.inject(DiskFault {
+        operation: DiskOperation::Directory,
+        path_contains: "previous-log".to_owned(),
+        error: ErrorKind::QuotaExceeded,
+        times: u32::MAX,
+    });
+    start_and_settle(fixture, FOLLOWER);
+    assert!(fixture.disk(FOLLOWER).exists(&incomplete_copy_marker()));
+    fixture.disk(FOLLOWER).clear_faults();
+    kill_and_settle(fixture, FOLLOWER);
+    start_and_settle(fixture, FOLLOWER);
+    assert_replicas_serve(fixture, &["a"]);
+}
+
 fn interrupt_copy_without_space() -> Fixture {
     interrupt_copy_after("compact", |fixture| {
         mark_older_segment(fixture);
@@ -166,7 +206,7 @@ fn interrupt_copy_without_space() -> Fixture {
 }
 
 #[test]
-fn copy_without_its_old_log_leads_with_its_own_records() {
+fn copy_without_its_previous_log_leads_with_its_own_records() {
     let fixture = &mut interrupt_copy_without_space();
     elect_follower(fixture);
     put(fixture, "f", Some("1"));
@@ -195,7 +235,7 @@ fn old_segments_are_set_aside_if_another_replica_is_elected_uncleanly() {
 }
 
 #[test]
-fn compacted_old_log_outlasts_a_copy_that_has_passed_its_end() {
+fn compacted_previous_log_outlasts_a_copy_that_has_passed_its_end() {
     let mut fixture = start_partition(&[1, 3], &[("min.insync.replicas", "1"), SMALL_SEGMENTS]);
     put(&mut fixture, "a", Some("1"));
     fixture.stop_node(FOLLOWER);
@@ -263,7 +303,7 @@ fn copies_share_the_spare_space_of_their_volume() {
 }
 
 #[test]
-fn old_log_keeps_its_high_watermark_and_adopts_the_start_of_the_copy() {
+fn previous_log_keeps_its_high_watermark_and_adopts_the_start_of_the_copy() {
     let configs = [
         ("cleanup.policy", "delete"),
         ("min.insync.replicas", "2"),
@@ -304,7 +344,7 @@ fn unfinished_copy_waits_for_the_complete_replica() {
 }
 
 #[test]
-fn group_offsets_survive_in_the_old_log_of_an_unfinished_copy() {
+fn group_offsets_survive_in_the_previous_log_of_an_unfinished_copy() {
     const DIRECTORY: &str = "/data/__consumer_offsets-0";
     for setup in setups() {
         let fixture = &mut start_ledger(1, setup, "");

@@ -2,11 +2,11 @@
 
 use environment::Disk;
 use environment_sim::{Crash, DiskFault, DiskOperation};
-use scenarios::Fixture;
+use scenarios::{Fixture, member_index};
 
 use crate::lost_files::{KEYS, fixture_with_segments, remove_segment, stop_all};
 use crate::one_partition::{
-    FOLLOWER, assert_replicas_serve, incomplete_copy_marker, partition_dir, partition_files,
+    FOLLOWER, TOPIC, assert_replicas_serve, incomplete_copy_marker, partition_dir, partition_files,
     segment_path, start_and_settle, write_file,
 };
 
@@ -174,11 +174,8 @@ fn rebuilding_followers_replace_a_leader_that_has_lost_its_disk() {
     assert!(fixture.try_elect_uncleanly(0));
     fixture.run_for_secs(20);
     assert_replicas_serve(&fixture, &KEYS[1..]);
-    let set_aside = [1, 2].map(|it| crate::set_aside::stray_keys(&fixture, it));
-    assert!(
-        set_aside.concat().contains(&KEYS[0].into()),
-        "{set_aside:?}"
-    );
+    let winner = member_index(fixture.partition(TOPIC, 0).leader);
+    assert_eq!(crate::set_aside::stray_keys(&fixture, winner), KEYS[..2]);
 }
 
 #[test]

@@ -184,7 +184,7 @@ impl Replicas {
             })
             .collect()
         };
-        self.limit_old_logs(cx, idle.iter().map(|(_, hosted, _)| hosted));
+        self.limit_previous_logs(cx, idle.iter().map(|(_, hosted, _)| hosted));
         let mut fewest_attempts = None;
         for (key, hosted, attempts) in idle {
             let is_hosted = self

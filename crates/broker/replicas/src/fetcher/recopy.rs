@@ -2,8 +2,8 @@
 //!
 //! The log is emptied only after the controller has recorded that this replica must not lead, and
 //! only while another replica leads. Until the replica has reached the leader's high watermark, it
-//! can lead only as a last resort, also after a restart. Its old log is kept meanwhile, in case the
-//! leader fails or is corrupt.
+//! can lead only as a last resort, also after a restart. Its previous log is kept meanwhile, in
+//! case the leader fails or is corrupt.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -108,8 +108,9 @@ impl Replicas {
         is_incomplete || is_copying
     }
 
-    /// Lets as many of `replicas` keep their whole old logs as their volumes have space for.
-    pub(crate) fn limit_old_logs<'a>(
+    /// Lets as many of `replicas` keep their previous logs restorable as their volumes have space
+    /// for.
+    pub(crate) fn limit_previous_logs<'a>(
         &self,
         cx: &mut Context<'_>,
         replicas: impl Iterator<Item = &'a Arc<HostedPartition>>,
@@ -119,7 +120,7 @@ impl Replicas {
             let directory = hosted.directory();
             let sampled = || self.free_space.spare_bytes(directory).unwrap_or(u64::MAX);
             let spare = spare_bytes.entry(directory).or_insert_with(sampled);
-            let limited = hosted.lock().limit_old_log(spare);
+            let limited = hosted.lock().limit_previous_log(spare);
             if let Err(error) = limited {
                 cx.effects.note_disk_failure(hosted, &error);
             }

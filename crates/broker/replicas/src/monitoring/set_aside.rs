@@ -85,10 +85,10 @@ impl Replicas {
         if let Some(tail) = &stray.tail {
             let (kind, reason) = match tail.cause {
                 TailCause::LostElection => ("set_aside", "were lost in an election"),
-                TailCause::Precaution if !stray.expires => {
-                    ("set_aside", "may be missing from the partition")
+                _ if !stray.expires => ("set_aside", "may be missing from the partition"),
+                TailCause::Precaution | TailCause::AbandonedCopy(_) => {
+                    ("set_aside_precaution", "may have been committed")
                 }
-                TailCause::Precaution => ("set_aside_precaution", "may have been committed"),
             };
             return Some(format!(
                 "{index} {kind} its former offsets {} to {} {reason}, and are kept in {path}",

@@ -9,6 +9,7 @@ use metadata::{INCOMPLETE_DIRECTORY, Image, LOST_DIRECTORY, PartitionRegistratio
 use partition_log::LogError;
 use types::BrokerId;
 
+use super::log_copy::RestoreState;
 use super::{HostedPartition, PartitionState};
 use crate::Replicas;
 
@@ -26,14 +27,17 @@ impl Replicas {
         state.check_missing_directory(id, registration)?;
         let is_leader = registration.leader == id;
         state.is_last_resort_leader &= state.lacks_records() && state.accepts_election(image);
-        state.copy.has_failed_to_return &= !registration.has_other_leader(id);
+        if state.copy.restore == RestoreState::Failed && registration.has_other_leader(id) {
+            state.copy.restore = RestoreState::NotReported;
+        }
         if !state.lacks_records() {
             return Ok(false);
         }
         let may_lead = (registration.replicas == [id] && !state.log.was_removed())
             || (is_leader && state.is_last_resort_leader)
             || (is_leader && !self.can_block_leadership(image) && state.accepts_election(image));
-        if may_lead {
+        // Leading with the unfinished copy would discard the previous log.
+        if may_lead && !state.can_restore_previous_log() {
             if state.log.is_incomplete() {
                 state.end_copy_early()?;
             }
@@ -69,7 +73,7 @@ impl PartitionState {
         let is_trusted_copy = self.log.is_incomplete() && partition.counts_as_complete(local);
         self.is_last_resort_leader |= self.lacks_records()
             && !is_trusted_copy
-            && !self.copy.has_failed_to_return
+            && self.copy.restore != RestoreState::Failed
             && !partition.has_leader()
             && is_known_incomplete(image, partition, local)
             && self.accepts_election(image)

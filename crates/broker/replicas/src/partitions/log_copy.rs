@@ -26,11 +26,18 @@ pub(crate) struct LogCopy {
     pub(crate) not_before: Instant,
     /// Whether this replica leads, and another one could take over.
     pub(super) has_successor: bool,
-    /// The end offset of the old log, if that was last reported for an election.
-    pub(super) reported_end: Option<Offset>,
-    /// Whether the return to the old log has failed, and no other replica has led since. The
-    /// replica would otherwise win and decline one election after another.
-    pub(super) has_failed_to_return: bool,
+    pub(super) restore: RestoreState,
+}
+
+/// The part that the previous log plays in an election.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum RestoreState {
+    NotReported,
+    /// The latest log report has described the previous log, which ends at this offset.
+    Reported(Offset),
+    /// Restoring it has failed, and no other replica has led since. The replica stays unelectable,
+    /// because it would otherwise win one election after another without being able to lead.
+    Failed,
 }
 
 impl LogCopy {
@@ -45,8 +52,7 @@ impl LogCopy {
             must_set_old_segments_aside: false,
             is_leaving_isr: false,
             has_successor: false,
-            reported_end: None,
-            has_failed_to_return: false,
+            restore: RestoreState::NotReported,
             not_before: Instant(0),
         }
     }
@@ -62,7 +68,7 @@ impl PartitionState {
         if !self.log.has_previous_records() {
             self.copy.old_start = self.log.missing_prefix_end();
         }
-        // The old log keeps this high watermark.
+        // This value is saved with the previous log, and applies if that is restored.
         let high_watermark = self.replica.offsets().high_watermark;
         (self.log).record_high_watermark(high_watermark.min(set_aside_from));
         self.log.begin_copy(self.copy.epoch, set_aside_from, now)
@@ -74,10 +80,10 @@ impl PartitionState {
     }
 
     /// Deletes the old segments that a full copy keeps as a backup, once the leader has sent their
-    /// records again. While the old log is whole, none is deleted before the copy can replace it.
-    /// After an unclean election the segments are kept, because the leader may have different
-    /// records at those offsets. So are those that start before a leader whose log start offset
-    /// this replica would not have adopted.
+    /// records again. While the previous log can be restored, none is deleted before the copy can
+    /// replace it. After an unclean election the segments are kept, because the leader may have
+    /// different records at those offsets. So are those that start before a leader whose log start
+    /// offset this replica would not have adopted.
     pub(super) fn release_previous_segments(
         &mut self,
         now: Now,
@@ -118,21 +124,23 @@ impl PartitionState {
         self.log.drop_previous_below(below, now)
     }
 
-    pub(super) fn can_return_to_old_log(&self) -> bool {
+    pub(super) fn can_restore_previous_log(&self) -> bool {
         self.log.previous_log_bytes().is_some() && !self.copy.must_set_old_segments_aside
     }
 
     /// Returns the epoch of the last record and the end offset of the log with which this replica
     /// would lead (blocking). Both are `NONE` for a copy that cannot be elected.
     pub(crate) fn read_end_for_election(&mut self) -> Result<(LeaderEpoch, Offset), LogError> {
-        self.copy.reported_end = None;
+        if self.copy.restore != RestoreState::Failed {
+            self.copy.restore = RestoreState::NotReported;
+        }
         if self.log.is_incomplete() && !self.is_last_resort_leader {
             return Ok((LeaderEpoch::NONE, Offset::NONE));
         }
-        if self.can_return_to_old_log()
+        if self.can_restore_previous_log()
             && let Some((epoch, end)) = self.log.read_previous_log_end()?
         {
-            self.copy.reported_end = Some(end);
+            self.copy.restore = RestoreState::Reported(end);
             // A higher epoch is corrupt or from another partition, and would look like a rollback.
             let is_issued = epoch <= self.replica.leader_epoch();
             return Ok((if is_issued { epoch } else { LeaderEpoch::NONE }, end));
@@ -140,10 +148,10 @@ impl PartitionState {
         Ok((self.log.read_last_epoch()?, self.log.log_end_offset()))
     }
 
-    /// Subtracts the space for the rest of the copy from `spare_bytes`. Stops keeping the whole old
-    /// log if that is not enough. Without a leader the copy needs no space, and an election may
-    /// rely on the old log.
-    pub(crate) fn limit_old_log(&mut self, spare_bytes: &mut u64) -> Result<(), LogError> {
+    /// Subtracts the space for the rest of the copy from `spare_bytes`. Makes the previous log
+    /// unrestorable if that is not enough. Without a leader the copy needs no space, and an
+    /// election may rely on the previous log.
+    pub(crate) fn limit_previous_log(&mut self, spare_bytes: &mut u64) -> Result<(), LogError> {
         let is_following = self.replica.follower().is_some();
         let Some(old_bytes) = self.log.previous_log_bytes().filter(|_| is_following) else {
             return Ok(());
@@ -154,8 +162,8 @@ impl PartitionState {
             return Ok(());
         }
         tracing::warn!(partition = %self.log.partition(), needed, spare_bytes,
-            "there is no space for both the old log and its copy: this replica cannot return to \
-             the old log if its leader fails");
+            "there is no space for both the previous log and its copy: this replica cannot restore \
+             the previous log if its leader fails");
         self.log.discard_previous_log()
     }
 

@@ -21,7 +21,7 @@ pub(crate) struct LeaderStart {
 impl PartitionState {
     /// Returns whether this follower deletes its records below the leader's log start offset.
     pub(super) fn adopts_log_start(&self, leader: LeaderStart) -> bool {
-        leader.is_purge || !self.log.config().only_compacted
+        self.log.trusts_log_start(leader.is_purge)
     }
 
     /// Records the leader's log start offset if it differs from the local one and is not adopted.

@@ -266,7 +266,7 @@ impl Comparison<'_> {
         if !self.partition.has_no_complete_replica() {
             return None;
         }
-        let is_trusted = |id| self.report(id).is_none_or(|it| !it.is_being_copied);
+        let is_trusted = |id| !self.is_being_copied(id);
         let is_settled = |id| self.report(id).is_some() || self.will_not_report(id, now);
         if self.partition.replicas.iter().copied().all(is_settled)
             && let Some(best) = self.best_of(is_trusted).filter(|id| self.is_live(*id))
@@ -281,6 +281,10 @@ impl Comparison<'_> {
         let is_intact = |id| self.report(id).is_some_and(|it| !it.may_be_lost());
         let has_timed_out = self.recovery?.wait_deadline? <= now && !self.awaits_live_replicas(now);
         (has_timed_out && is_intact(last_leader) && is_intact(best)).then_some(best)
+    }
+
+    fn is_being_copied(&self, id: BrokerId) -> bool {
+        self.report(id).is_some_and(|it| it.is_being_copied)
     }
 
     /// Returns whether a log outside the comparison may be better than that of `winner`.
@@ -322,10 +326,9 @@ impl Comparison<'_> {
                     || (has_returned || !age.is_current()) && has_older_copy(leader)
             })
         };
-        let is_being_copied = |id| self.report(id).is_some_and(|it| it.is_being_copied);
         replicas
             .iter()
-            .filter(|id| !is_being_copied(**id))
+            .filter(|id| !self.is_being_copied(**id))
             .all(|&id| is_empty(id) || replicas.len() > 1 && (has_older_copy(id) || may_lag(id)))
     }
 

@@ -10,7 +10,7 @@ use crate::error::{LogError, allow_shortage};
 use crate::log::PartitionLog;
 use crate::segment_list::ListComparison;
 
-const PREFIX: &str = "compacted.";
+pub(crate) const PREFIX: &str = "compacted.";
 
 fn marker_name(offset: Offset) -> String {
     format!("{PREFIX}{offset}")

@@ -11,7 +11,7 @@ use types::Offset;
 use crate::error::LogError;
 use crate::log::PartitionLog;
 
-const PREFIX: &str = "purged.";
+pub(crate) const PREFIX: &str = "purged.";
 
 fn marker_name(offset: Offset) -> String {
     format!("{PREFIX}{offset}")
@@ -22,6 +22,18 @@ impl PartitionLog {
     #[must_use]
     pub fn starts_after_purge(&self) -> bool {
         self.purged_end == Some(self.log_start_offset())
+    }
+
+    /// Returns whether the records below another replica's log start offset count as deleted,
+    /// rather than lost. `is_purge` is that replica's [`Self::starts_after_purge`].
+    #[must_use]
+    pub fn trusts_log_start(&self, is_purge: bool) -> bool {
+        is_purge || !self.config.only_compacted
+    }
+
+    /// Returns whether the records below this log's start offset count as deleted.
+    pub(crate) fn starts_after_deletion(&self) -> bool {
+        self.trusts_log_start(self.starts_after_purge())
     }
 
     pub(crate) fn load_purge_marker(&mut self, entries: &[Entry]) {

@@ -171,11 +171,7 @@ impl StrayDirectories {
     ) -> Result<Vec<PathBuf>, u64> {
         self.find(disk, |it| it.tail.is_some());
         let mut state = self.state.lock();
-        // An abandoned copy was only renamed, and may be as large as a whole log.
-        let size = |it: &Stray| match (&it.tail, it.copy_epoch) {
-            (Some(tail), None) => tail.bytes,
-            _ => 0,
-        };
+        let size = |it: &Stray| it.tail.as_ref().map_or(0, StrayTail::limited_bytes);
         let kept = state.strays.iter().filter(|it| !it.expires).map(size);
         let available = limit.saturating_sub(kept.fold(state.reserved_bytes, u64::saturating_add));
         let mut spare = available.checked_sub(bytes).ok_or(available)?;

@@ -1,8 +1,11 @@
 //! Tests the old segments that a replica keeps while it copies its log from the leader again.
 
+use std::ops::Range;
+use std::sync::Arc;
 use std::time::Duration;
 
 use environment::Disk as _;
+use partition_log::LogConfig;
 use records::Batch;
 use types::{LeaderEpoch, Offset};
 
@@ -29,10 +32,15 @@ fn read_previous(fixture: &mut Fixture, from: i64, bytes_max: u64) -> Vec<i64> {
         .collect()
 }
 
+fn copy_batches(fixture: &mut Fixture, offsets: Range<i64>) {
+    let (from, up_to, now) = (Offset(offsets.start), Offset(offsets.end), fixture.now);
+    let batches = read_batches(&mut flushed_log(40), from, up_to);
+    fixture.log().append_as_follower(&batches, now).unwrap();
+}
+
 fn copy_up_to(fixture: &mut Fixture, end: i64) {
     let (from, now) = (fixture.log().log_end_offset(), fixture.now);
-    let batches = read_batches(&mut flushed_log(40), from, Offset(end));
-    fixture.log().append_as_follower(&batches, now).unwrap();
+    copy_batches(fixture, from.0..end);
     fixture.log().drop_previous_below(Offset(end), now).unwrap();
 }
 
@@ -179,7 +187,7 @@ fn copy_and_close(fixture: &mut Fixture) -> bool {
 }
 
 #[test]
-fn old_log_returns_unchanged_also_after_a_crash() {
+fn previous_log_is_restored_unchanged_also_after_a_crash() {
     for seed in 0..20 {
         let (mut fixture, missing) = damaged_log();
         let (before, now) = (described_files(&fixture), fixture.now);
@@ -199,7 +207,7 @@ fn old_log_returns_unchanged_also_after_a_crash() {
 }
 
 #[test]
-fn interrupted_return_to_the_old_log_is_repeated() {
+fn interrupted_restore_of_the_previous_log_is_repeated() {
     let (mut fixture, _) = damaged_log();
     let (before, now) = (described_files(&fixture), fixture.now);
     fixture
@@ -215,7 +223,7 @@ fn interrupted_return_to_the_old_log_is_repeated() {
 }
 
 #[test]
-fn copy_stays_if_a_file_of_the_old_log_is_missing() {
+fn copy_stays_if_a_file_of_the_previous_log_is_missing() {
     let (mut fixture, bases) = log_being_recopied();
     let path = segment_path(bases[1], "log.previous");
     fixture.disk.remove_file(&path).unwrap();
@@ -263,7 +271,7 @@ fn abandoned_copy_is_replaced_only_by_the_same_records() {
         assert_eq!(
             count_strays(&mut fixture),
             1,
-            "the old log is no substitute"
+            "the restored log does not replace the copy"
         );
         (fixture.log().begin_copy(LeaderEpoch(8), Offset::MAX, now)).unwrap();
         for _ in 0..15 {
@@ -275,7 +283,26 @@ fn abandoned_copy_is_replaced_only_by_the_same_records() {
 }
 
 #[test]
-fn old_log_does_not_return_after_kafka_has_used_the_copy() {
+fn abandoned_copy_outlasts_a_compacted_copy_that_starts_later() {
+    let (mut fixture, _) = log_being_recopied();
+    let now = fixture.now;
+    copy_batches(&mut fixture, 0..30);
+    fixture.log().close_for_previous_log(false, now).unwrap();
+    fixture.crash_process();
+    fixture.config = Arc::new(LogConfig {
+        only_compacted: true,
+        ..small_config()
+    });
+    fixture.open();
+    (fixture.log().begin_copy(LeaderEpoch(8), Offset::MAX, now)).unwrap();
+    (fixture.log().truncate_fully_and_start_at(Offset(4), now)).unwrap();
+    copy_batches(&mut fixture, 4..30);
+    fixture.log().delete_redundant_copies().unwrap();
+    assert_eq!(fixture.directory().handle().strays(|_| true).len(), 1);
+}
+
+#[test]
+fn previous_log_is_not_restored_after_kafka_has_used_the_copy() {
     let (mut fixture, _) = log_being_recopied();
     fixture.close_clean();
     open_as_kafka(&fixture.disk);
@@ -289,7 +316,7 @@ fn old_log_does_not_return_after_kafka_has_used_the_copy() {
 }
 
 #[test]
-fn stray_of_an_unfinished_copy_includes_the_old_log() {
+fn stray_of_an_unfinished_copy_includes_the_previous_log() {
     let (mut fixture, bases) = log_being_recopied();
     let now = fixture.now;
     fixture.log().mark_stray(now).unwrap();
@@ -314,7 +341,7 @@ fn abandoned_copy_expires_with_its_topic() {
 }
 
 #[test]
-fn old_log_adopts_the_start_of_the_copy_also_after_a_crash() {
+fn previous_log_adopts_the_start_of_the_copy_also_after_a_crash() {
     let (mut fixture, _) = log_being_recopied();
     let now = fixture.now;
     let batches = read_batches(&mut flushed_log(40), Offset::ZERO, Offset(50));

@@ -1,11 +1,13 @@
 //! Deletes the segments of an abandoned copy once a later copy has their records.
 //!
-//! Until then they may be the only intact copy of these records. The
-//! [old log](crate::previous_log) is no substitute, because it may be corrupt or outdated.
+//! Until then they may be the only intact copy of these records, because the restored
+//! [previous log](crate::previous_log) may be corrupt or outdated.
 
-use types::{Instant, Offset};
+use std::ops::Range;
 
-use super::Stray;
+use types::{Instant, LeaderEpoch, Offset};
+
+use super::{Stray, StrayTail, TailCause};
 use crate::error::LogError;
 use crate::log::PartitionLog;
 
@@ -15,12 +17,11 @@ impl PartitionLog {
         if !self.is_incomplete {
             return Ok(());
         }
-        let copies = (self.files.environment.strays).find(self.files.disk(), |it| {
-            it.copy_epoch.is_some()
-                && (it.topic_id, it.name.partition) == (self.topic_id, self.partition().partition)
-        });
-        for copy in copies {
-            if self.has_records_of(&copy)? {
+        for copy in self.abandoned_copies() {
+            if let Some(tail) = copy.tail
+                && let TailCause::AbandonedCopy(epoch) = tail.cause
+                && self.has_records_of(tail.offsets, epoch)?
+            {
                 let environment = &self.files.environment;
                 environment.strays.forget(&copy.path);
                 environment.removals.schedule(copy.path, Instant(0));
@@ -29,21 +30,39 @@ impl PartitionLog {
         Ok(())
     }
 
-    /// Returns whether the log has the offsets of `copy` from the same history, except for deleted
-    /// ones. Two logs that have an offset in the same epoch have the same history up to it.
-    fn has_records_of(&mut self, copy: &Stray) -> Result<bool, LogError> {
-        let Some(offsets) = copy.tail.as_ref().map(|it| &it.offsets) else {
-            return Ok(false);
-        };
+    /// Keeps the abandoned copies that overlap `lost` like any other lost records, because no later
+    /// copy will have these offsets (blocking).
+    pub fn keep_abandoned_copies(&self, lost: &Range<Offset>) -> Result<(), LogError> {
+        for mut copy in self.abandoned_copies() {
+            if let Some(tail) = &mut copy.tail
+                && tail.offsets.start < lost.end
+                && lost.start < tail.offsets.end
+            {
+                tail.cause = TailCause::LostElection;
+                (self.files.environment.strays).store(self.files.disk(), copy)?;
+            }
+        }
+        Ok(())
+    }
+
+    fn abandoned_copies(&self) -> Vec<Stray> {
+        let is_copy = |it: &StrayTail| matches!(it.cause, TailCause::AbandonedCopy(_));
+        (self.files.environment.strays).find(self.files.disk(), |it| {
+            it.tail.as_ref().is_some_and(is_copy)
+                && (it.topic_id, it.name.partition) == (self.topic_id, self.partition().partition)
+        })
+    }
+
+    /// Returns whether the log has all `offsets` that are not deleted, and the last one in `epoch`.
+    /// Two logs that have an offset in the same epoch have the same history up to it.
+    fn has_records_of(
+        &mut self,
+        offsets: Range<Offset>,
+        epoch: LeaderEpoch,
+    ) -> Result<bool, LogError> {
         Ok(self.corrupt_ranges.is_empty()
             && (self.log_start_offset() <= offsets.start || self.starts_after_deletion())
             && offsets.end <= self.log_end
-            && self.epochs()?.epoch_for_offset(Offset(offsets.end.0 - 1)) == copy.copy_epoch)
-    }
-
-    /// Returns whether a follower deletes its records below this log's start offset.
-    #[must_use]
-    pub fn starts_after_deletion(&self) -> bool {
-        !self.config.only_compacted || self.starts_after_purge()
+            && self.epochs()?.epoch_for_offset(Offset(offsets.end.0 - 1)) == Some(epoch))
     }
 }

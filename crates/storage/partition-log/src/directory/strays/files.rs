@@ -3,7 +3,7 @@
 use std::ops::{ControlFlow, Range};
 use std::path::{Path, PathBuf};
 
-use environment::{Disk, OpenMode};
+use environment::{Disk, Entry, OpenMode};
 use log_state::EpochEnd;
 use records::Batch;
 use types::{LeaderEpoch, Offset, Timestamp, TopicId, TopicPartition};
@@ -13,7 +13,7 @@ use crate::directory::read_if_present;
 use crate::error::{IoContext, LogError, allow_shortage};
 use crate::names::{
     CHANGED_FILES_MARKER, DirectoryKind, FileKind, PARTITION_METADATA, file_path,
-    parse_directory_name, parse_file_name,
+    parse_directory_name, parse_segment,
 };
 use crate::owner_marker::other_owner;
 use crate::previous_segments::parse_previous_segment;
@@ -49,8 +49,6 @@ pub struct Stray {
     pub removal: Option<PendingRemoval>,
     /// `None` if the directory is a whole log.
     pub tail: Option<StrayTail>,
-    /// The leader epoch of the last record, if the tail is an unfinished copy of a leader's log.
-    pub(crate) copy_epoch: Option<LeaderEpoch>,
 }
 
 /// Records that a replica has set aside because its leader lacks them.
@@ -67,6 +65,19 @@ pub enum TailCause {
     LostElection,
     /// The broker cannot rule out that the records were committed.
     Precaution,
+    /// The records are an unfinished copy of a leader's log, and the last one has this epoch.
+    AbandonedCopy(LeaderEpoch),
+}
+
+impl StrayTail {
+    /// Returns the size that counts toward the limit for all tails. An abandoned copy was only
+    /// renamed, and may be as large as a whole log.
+    pub(super) fn limited_bytes(&self) -> u64 {
+        match self.cause {
+            TailCause::AbandonedCopy(_) => 0,
+            TailCause::LostElection | TailCause::Precaution => self.bytes,
+        }
+    }
 }
 
 impl TailCause {
@@ -76,6 +87,7 @@ impl TailCause {
         match self {
             Self::LostElection => "lost_election",
             Self::Precaution => "precaution",
+            Self::AbandonedCopy(_) => "abandoned_copy",
         }
     }
 }
@@ -133,7 +145,6 @@ impl Stray {
             recovery_point: Offset::ZERO,
             removal: None,
             tail: None,
-            copy_epoch: None,
         }
     }
 
@@ -167,8 +178,6 @@ impl Stray {
             recovery_point: parse_offset(&state, "recovery.point").unwrap_or_default(),
             removal: parse_removal(&state),
             tail: parse_tail(&state),
-            copy_epoch: (find_property(&state, "copy.epoch"))
-                .and_then(|it| it.parse().ok().map(LeaderEpoch)),
         })
     }
 
@@ -176,7 +185,7 @@ impl Stray {
     /// its own topic is deleted.
     pub(super) fn may_be_foreign(&self, disk: &dyn Disk) -> bool {
         match &self.tail {
-            Some(tail) => tail.cause == TailCause::Precaution && self.copy_epoch.is_none(),
+            Some(tail) => tail.cause == TailCause::Precaution,
             None => disk.exists(&self.path.join(CHANGED_FILES_MARKER)),
         }
     }
@@ -232,9 +241,9 @@ impl Stray {
                 ("end.offset", &tail.offsets.end.to_string()),
                 ("bytes", &tail.bytes.to_string()),
             ]));
-        }
-        if let Some(epoch) = self.copy_epoch {
-            content.extend(write_properties(&[("copy.epoch", &epoch.to_string())]));
+            if let TailCause::AbandonedCopy(epoch) = tail.cause {
+                content.extend(write_properties(&[("copy.epoch", &epoch.to_string())]));
+            }
         }
         if let Some(PendingRemoval {
             end,
@@ -267,13 +276,14 @@ impl Stray {
 
     /// Returns the base offset and the size of each segment, in order.
     pub(super) fn segments(&self, disk: &dyn Disk) -> Result<Vec<(Offset, u64)>, LogError> {
-        let entries = disk.list(&self.path);
-        let entries = entries.context(|| format!("listing {}", self.path.display()))?;
-        let segments = entries.iter().filter_map(|entry| {
-            let (base, kind) = parse_file_name(&entry.name)?;
-            (kind == FileKind::Log).then_some((base, entry.len))
-        });
+        let entries = self.entries(disk)?;
+        let segments = (entries.iter()).filter_map(|it| Some((parse_segment(&it.name)?, it.len)));
         Ok(segments.collect())
+    }
+
+    fn entries(&self, disk: &dyn Disk) -> Result<Vec<Entry>, LogError> {
+        let entries = disk.list(&self.path);
+        entries.context(|| format!("listing {}", self.path.display()))
     }
 
     /// Returns the paths of the segments that end at or below `offset`, except for the last one.
@@ -295,15 +305,15 @@ impl Stray {
     }
 
     /// Returns the base offsets and paths of the segments, in order. If the log was being copied
-    /// again, the segments of its old log follow.
+    /// again, the segments of its previous log follow.
     pub fn segment_files(&self, disk: &dyn Disk) -> Result<Vec<(Offset, PathBuf)>, LogError> {
-        let entries = disk.list(&self.path);
-        let entries = entries.context(|| format!("listing {}", self.path.display()))?;
-        let previous = (entries.iter())
-            .filter_map(|it| Some((parse_previous_segment(&it.name)?, self.path.join(&it.name))));
-        let segments = self.segments(disk)?.into_iter();
-        let segments = segments.map(|(base, _)| (base, file_path(&self.path, base, FileKind::Log)));
-        Ok(segments.chain(previous).collect())
+        let entries = self.entries(disk)?;
+        let find = |parse: fn(&str) -> Option<Offset>| {
+            (entries.iter())
+                .filter_map(move |it| Some((parse(&it.name)?, self.path.join(&it.name))))
+        };
+        let previous = find(parse_previous_segment);
+        Ok(find(parse_segment).chain(previous).collect())
     }
 
     pub fn delete(&self, disk: &dyn Disk) -> Result<(), LogError> {
@@ -370,10 +380,12 @@ fn parse_tail(state: &str) -> Option<StrayTail> {
             .ok()
             .filter(|it| *it >= 0)
     };
+    let copy_epoch = find_property(state, "copy.epoch").and_then(|it| it.parse().ok());
     Some(StrayTail {
-        cause: match find_property(state, "cause")? == TailCause::Precaution.name() {
-            true => TailCause::Precaution,
-            false => TailCause::LostElection,
+        cause: match (find_property(state, "cause")?, copy_epoch) {
+            (_, Some(epoch)) => TailCause::AbandonedCopy(LeaderEpoch(epoch)),
+            (name, None) if name == TailCause::Precaution.name() => TailCause::Precaution,
+            (_, None) => TailCause::LostElection,
         },
         offsets: Offset(number("start.offset")?)..Offset(number("end.offset")?),
         bytes: number("bytes")?.unsigned_abs(),
