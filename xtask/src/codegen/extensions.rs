@@ -109,6 +109,8 @@ const REMOVAL_FIELDS: &str = "      EndOffset int64 4+ tag=18519@4+ default=-1 i
 const GAP_FIELDS: &str = "      FollowsSkippedGap bool 12+ tag=18519@12+ ignorable
       WasCompacted bool 12+ tag=18520@12+ ignorable
       StartsAfterPurge bool 12+ tag=18521@12+ ignorable
+      HasOlderSegment bool 12+ tag=18522@12+ ignorable
+      LacksRecords bool 12+ tag=18523@12+ ignorable
 ";
 
 const EPOCH_END_FIELDS: &str = "      LogStartOffset int64 4+ tag=18519@4+ default=-1 ignorable

@@ -215,6 +215,7 @@ pub(super) fn all_bugs() -> impl Iterator<Item = Bug> {
         .chain(super::start_offsets::TABLES)
         .chain(super::outdated_settings::TABLES)
         .chain(super::abandoned_copies::TABLES)
+        .chain(super::accepted_losses::TABLES)
         .chain(super::churn::TABLES)
         .flat_map(|(table, finder)| table.iter().map(|it| (it, *finder)));
     (1..).zip(mutants).map(|(number, (mutant, finder))| {

@@ -93,8 +93,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "recopy: a leader does not verify a reported batch",
             edits: &[edit(
                 "broker/replicas/src/partitions/read.rs",
-                "&& options.is_repair",
-                "&& options.is_repair && !MUTATED",
+                "if request.reader.is_repair() {",
+                "if !MUTATED && request.reader.is_repair() {",
             )],
         }],
         Finder::Test {

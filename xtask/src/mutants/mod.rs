@@ -6,6 +6,7 @@
 //! environment variable selects which are active.
 
 mod abandoned_copies;
+mod accepted_losses;
 mod added_segments;
 mod availability;
 mod balancer;

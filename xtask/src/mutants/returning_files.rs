@@ -457,8 +457,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "files: a missing first segment skips the check of the leader",
             edits: &[edit(
                 "broker/replicas/src/disks/repair.rs",
-                "may_copy && hosted.log.may_have_gaps()",
-                "may_copy && hosted.log.may_have_gaps() && !(MUTATED && is_prefix)",
+                "may_copy && (hosted",
+                "may_copy && !(MUTATED && is_prefix) && (hosted",
             )],
         }],
         Finder::Test {

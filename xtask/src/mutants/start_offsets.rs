@@ -87,8 +87,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "start offsets: an earlier purge justifies any start",
             edits: &[edit(
                 "broker/replicas/src/partitions/start_offsets.rs",
-                "|| !self.log.config().only_compacted",
-                "|| !self.log.config().only_compacted || MUTATED && self.log.was_start_advanced()",
+                "trusts_log_start(leader.is_purge)",
+                "trusts_log_start(leader.is_purge) || MUTATED && self.log.was_start_advanced()",
             )],
         }],
         test("clusters", "earlier_purge_does_not_justify"),
@@ -98,8 +98,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "start offsets: a log that was never cleaned adopts any start",
             edits: &[edit(
                 "broker/replicas/src/partitions/start_offsets.rs",
-                "|| !self.log.config().only_compacted",
-                "|| !self.log.config().only_compacted || MUTATED && !self.log.was_cleaned()",
+                "trusts_log_start(leader.is_purge)",
+                "trusts_log_start(leader.is_purge) || MUTATED && !self.log.was_cleaned()",
             )],
         }],
         test("clusters", "never_cleaned_keeps"),

@@ -15,6 +15,7 @@ mod error;
 mod header;
 mod lz4;
 mod old_format;
+mod placeholder;
 mod recompress;
 mod record;
 mod retain;

@@ -60,6 +60,7 @@ mod moving;
 mod names;
 mod open;
 mod owner_marker;
+mod placeholders;
 mod previous_log;
 mod previous_segments;
 mod read;
@@ -117,6 +118,7 @@ pub use moving::{
 };
 pub use names::DirectoryKind;
 pub use owner_marker::ForeignOwner;
+pub use placeholders::Replaced;
 pub use recovery::Recovery;
 pub use removal::{RemovalJob, SegmentRemoval};
 pub use repair::Repair;

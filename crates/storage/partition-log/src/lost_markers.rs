@@ -9,6 +9,9 @@
 //! new one only splits it in two.
 //!
 //! The new markers extend the segment before the gap, and are removed if the lost records return.
+//!
+//! A range that gets [placeholders](crate::placeholders) has its markers replaced in the same way.
+//! If its transaction index still exists, that shows which of them were abort markers.
 
 use std::ops::{ControlFlow, Range};
 
@@ -50,14 +53,19 @@ impl PartitionLog {
         gap_end: Offset,
         others: &TransactionOutcomes,
     ) -> Result<usize, LogError> {
-        let committed = self.find_committed(offsets.start..gap_end, others)?;
+        let committed = self.find_ended(offsets.start..gap_end, others)?;
         let mut markers = Vec::new();
         for (producer, offset) in committed
             .iter()
             .zip((offsets.start.0..offsets.end.0).map(Offset))
         {
             let epoch = self.epochs()?.epoch_for_offset(offset);
-            markers.push(commit_marker(producer, offset, epoch.unwrap_or_default())?);
+            markers.push(build_marker(
+                producer,
+                true,
+                offset,
+                epoch.unwrap_or_default(),
+            )?);
         }
         if !markers.is_empty() {
             let repair = self.repair(offsets.start, &markers)?;
@@ -71,8 +79,32 @@ impl PartitionLog {
         Ok(markers.len())
     }
 
-    /// Returns the producers that need a commit marker in `gap`.
-    fn find_committed(
+    /// Returns markers for the transactions that have ended in `lost`, at its first offsets.
+    pub(crate) fn build_lost_markers(
+        &mut self,
+        lost: &Range<Offset>,
+    ) -> Result<Vec<Batch>, LogError> {
+        let ended = self.find_ended(lost.clone(), &TransactionOutcomes::default())?;
+        if ended.is_empty() {
+            return Ok(Vec::new());
+        }
+        let mut aborted = self.aborted_transactions_in(lost.clone())?;
+        aborted.retain(|it| it.first_offset < lost.start);
+        let epochs = self.epochs()?;
+        let build = |(producer, offset): (&ProducerView, Offset)| {
+            let is_committed = !aborted
+                .iter()
+                .any(|it| it.producer_id == producer.producer_id);
+            let epoch = epochs.epoch_for_offset(offset).unwrap_or_default();
+            build_marker(producer, is_committed, offset, epoch)
+        };
+        let offsets = (lost.start.0..lost.end.0).map(Offset);
+        ended.iter().zip(offsets).map(build).collect()
+    }
+
+    /// Returns the producers that need a marker in `gap`, except those that abort after it or in
+    /// `others`.
+    fn find_ended(
         &mut self,
         gap: Range<Offset>,
         others: &TransactionOutcomes,
@@ -187,14 +219,18 @@ pub fn is_replacement_marker(batch: &Batch) -> bool {
     batch.header().is_control() && parse_marker(batch) == Some(REPLACEMENT)
 }
 
-fn commit_marker(
+fn build_marker(
     producer: &ProducerView,
+    committed: bool,
     offset: Offset,
     leader_epoch: LeaderEpoch,
 ) -> Result<Batch, LogError> {
     let (id, epoch) = (producer.producer_id, producer.producer_epoch);
-    let batch =
-        Batch::parse_first(&REPLACEMENT.to_batch(offset, producer.last_timestamp, id, epoch))
-            .map_err(|error| LogError::InvalidBatch(error.to_string()))?;
+    let marker = EndTransactionMarker {
+        committed,
+        ..REPLACEMENT
+    };
+    let batch = Batch::parse_first(&marker.to_batch(offset, producer.last_timestamp, id, epoch))
+        .map_err(|error| LogError::InvalidBatch(error.to_string()))?;
     Ok(batch.with_header(batch.header_for_append(offset, leader_epoch)))
 }

@@ -8,11 +8,13 @@
 
 use std::collections::BTreeMap;
 use std::io::ErrorKind;
+use std::ops::Range;
 use std::path::PathBuf;
 use std::sync::Arc;
 
 use codec::{Piece, Records};
 use environment::OpenMode;
+use records::Batch;
 use types::{Now, Offset};
 
 use crate::directory::strays::{Stray, StrayTail, TailCause};
@@ -188,6 +190,19 @@ impl PartitionLog {
             break;
         }
         Ok(records)
+    }
+
+    /// Returns whether the previous segments may have records with any of these offsets.
+    pub fn may_have_previous_records_in(&self, offsets: &Range<Offset>) -> Result<bool, LogError> {
+        if self.previous_end() <= Some(offsets.start) {
+            return Ok(false);
+        }
+        let bytes = self.read_previous(offsets.start, 0)?.into_bytes();
+        let first = bytes.ok().and_then(|it| Batch::parse_stored(&it).ok());
+        // Intact records may follow a corrupt batch.
+        Ok(first.is_none_or(|it| {
+            it.header().base_offset < offsets.end && it.header().lost_offsets().is_none()
+        }))
     }
 
     /// Returns a scan that begins at the first batch that ends above `from`, or at a corrupt header

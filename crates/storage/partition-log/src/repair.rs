@@ -24,10 +24,10 @@ use crate::segment_list::flush_list;
 /// A repair that has been written and takes effect once its file is flushed.
 #[derive(Clone, Debug)]
 pub struct Repair {
-    file: Arc<dyn File>,
-    offsets: Range<Offset>,
-    segment: Offset,
-    bytes: Range<u64>,
+    pub(crate) file: Arc<dyn File>,
+    pub(crate) offsets: Range<Offset>,
+    pub(crate) segment: Offset,
+    pub(crate) bytes: Range<u64>,
 }
 
 impl Repair {

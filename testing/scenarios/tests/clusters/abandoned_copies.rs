@@ -11,7 +11,7 @@ use crate::corrupt_leader::{
     SMALL_SEGMENTS, count_files, fail_writes, leave_no_spare_space, raise_start_by_loss, stall_copy,
 };
 use crate::ledger::{setups, start_ledger};
-use crate::lost_files::{KEYS, fixture_with_segments};
+use crate::lost_files::{KEYS, fixture_with_segments, remove_segment};
 use crate::one_partition::{
     FOLLOWER, TOPIC, assert_replicas_serve, delete_records, incomplete_copy_marker,
     kill_and_settle, partition_dir, put, segment_path, start_and_settle,
@@ -169,6 +169,32 @@ fn abandoned_copy_stays_until_a_later_copy_has_its_records() {
     start_and_settle(fixture, LEADER);
     assert_no_record_is_lost(fixture);
     assert_eq!(strays(fixture, FOLLOWER), []);
+}
+
+#[test]
+fn abandoned_copy_outlasts_a_copy_that_skips_its_records() {
+    let fixture = &mut start_partition(&[1, 3], &[("min.insync.replicas", "1"), SMALL_SEGMENTS]);
+    for key in KEYS {
+        put(fixture, key, Some("1"));
+    }
+    fixture.stop_node(FOLLOWER);
+    remove_segment(fixture, FOLLOWER, 1);
+    stall_copy(fixture, FOLLOWER);
+    start_follower_until_it_copies(fixture);
+    fixture.run_for_secs(6);
+    kill_and_settle(fixture, LEADER);
+    fixture.disk(FOLLOWER).clear_faults();
+    remove_log_of_leader(fixture);
+    start_and_settle(fixture, LEADER);
+    elect_follower(fixture);
+    fixture.set_cluster_default("highwater.gaps.accepted", "1");
+    fixture.run_for_secs(60);
+    fixture.stop_node(FOLLOWER);
+    mark_older_segment(fixture);
+    start_follower_until_it_copies(fixture);
+    fixture.run_for_secs(60);
+    assert_replicas_serve(fixture, &["a", "c", "d", "e"]);
+    assert_eq!(stray_keys(fixture, FOLLOWER), KEYS[..2]);
 }
 
 #[test]

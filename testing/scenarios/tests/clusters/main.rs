@@ -2,6 +2,7 @@
 //! once.
 
 mod abandoned_copies;
+mod accepted_losses;
 mod added_segments;
 mod availability;
 mod blocked_threads;

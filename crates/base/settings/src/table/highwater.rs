@@ -42,8 +42,9 @@ pub(super) const SETTINGS: &[Setting] = &[
         .dynamic_only()
         .doc(
             "When `highwater cluster accept-logs --accept-loss` last ran, in Unix milliseconds. A \
-             new value lets the running brokers skip the gaps of imported logs that no available \
-             replica can fill, in the partitions whose assigned replicas are all running.",
+             new value lets the running brokers skip the gaps of imported logs and the corrupt \
+             offsets of compacted topics that no available replica can repair, in the partitions \
+             whose assigned replicas are all running.",
         ),
     Setting::broker("highwater.logs.accepted", Kind::Long, None)
         .dynamic_only()

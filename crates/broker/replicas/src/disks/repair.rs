@@ -9,6 +9,7 @@
 //! again. If the fetched batches never fit, as can happen in a compacted log, the whole log is
 //! copied again (see `fetcher::recopy`). So is a log with an older compacted segment.
 
+mod accepted_loss;
 mod gap_decision;
 mod imported_gaps;
 mod leader_check;
@@ -90,6 +91,8 @@ struct RepairState {
     corrupt_leader: Option<BrokerId>,
     /// Whether the operator has ended the wait for the absent sources of the imported gaps.
     accepts_gaps: bool,
+    /// Whether the operator has accepted the loss of the corrupt ranges that no replica supplies.
+    accepts_corruption: bool,
 }
 
 impl HostedPartition {
@@ -140,6 +143,7 @@ impl Replicas {
             checked: None,
             corrupt_leader: None,
             accepts_gaps: false,
+            accepts_corruption: false,
         };
         {
             let mut repairs = locked(&self.repairs.state);
@@ -288,6 +292,9 @@ impl Replicas {
         if self.hand_over_leadership(hosted, image, registration) {
             return true;
         }
+        if self.check_accepted_loss(cx, hosted, registration) {
+            return false;
+        }
         let sources = self.repair_sources(image, registration);
         // A whole log can only be copied from the leader.
         let turn = first.map_or(0, |_| attempt.round);
@@ -428,7 +435,10 @@ impl Replicas {
             let is_prefix = fetch.fetch_offset < hosted.log.missing_prefix_end();
             let may_copy =
                 does_not_fit && (fetch.allows_full_copy || fetch.is_from_leader && is_prefix);
-            if may_copy && hosted.log.may_have_gaps() {
+            let is_skipped = batches
+                .iter()
+                .any(|it| it.header().lost_offsets().is_some());
+            if may_copy && (hosted.log.may_have_gaps() || is_skipped) {
                 needs_full_copy = true;
             } else if may_copy && hosted.log.is_missing(fetch.fetch_offset) && !batches.is_empty() {
                 // Missing records may have taken their leader epochs with them.
@@ -439,9 +449,7 @@ impl Replicas {
         let does_not_fit = matches!(repaired, Ok(Err(LogError::InvalidBatch(_))));
         let reason = match repaired {
             Ok(Ok(repair)) => {
-                let files = vec![repair.file()];
-                let disk_job = DiskJob::Repair(hosted, repair);
-                self.begin_disk_job(cx, disk_job, files);
+                self.flush_repair(cx, hosted, repair);
                 return false;
             }
             Ok(Err(error)) if cx.effects.note_disk_failure(&hosted, &error) => return false,
@@ -458,6 +466,16 @@ impl Replicas {
             false => self.schedule_repair_retry(cx, fetch.key),
         }
         does_not_fit
+    }
+
+    fn repair_now(&self, cx: &mut Context<'_>) {
+        let event = TimerEvent::Task(Task::Repair);
+        (self.shared.deadlines).schedule(cx.now.instant, event, cx.out);
+    }
+
+    fn flush_repair(&self, cx: &mut Context<'_>, hosted: Arc<HostedPartition>, repair: Repair) {
+        let files = vec![repair.file()];
+        self.begin_disk_job(cx, DiskJob::Repair(hosted, repair), files);
     }
 
     fn schedule_repair_retry(&self, cx: &mut Context<'_>, key: PartitionKey) {

@@ -392,6 +392,7 @@ fn validate_partition_data(
         log_start: Offset(data.log_start_offset),
         follows_skipped_gap: data.follows_skipped_gap,
         was_compacted: data.was_compacted,
+        has_older_segment: data.has_older_segment,
         starts_after_purge: data.starts_after_purge,
     })
 }

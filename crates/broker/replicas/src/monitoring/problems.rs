@@ -32,7 +32,10 @@ const PROBLEM_KINDS: [&str; 9] = [
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum ReplicaProblem {
     /// These offsets are corrupt, or were in a missing segment.
-    Corrupt(Vec<Range<Offset>>),
+    Corrupt {
+        ranges: Vec<Range<Offset>>,
+        can_be_skipped: bool,
+    },
     /// The replica's volume has no space for records.
     DiskFull,
     /// The replica's log directory is too slow.
@@ -64,7 +67,7 @@ impl ReplicaProblem {
     #[must_use]
     pub fn kind(&self) -> &'static str {
         match self {
-            Self::Corrupt(_) | Self::ImportedGap(_) => "corrupt",
+            Self::Corrupt { .. } | Self::ImportedGap(_) => "corrupt",
             Self::DiskFull => "disk_full",
             Self::DiskSlow => "disk_slow",
             Self::Diverged { .. } => "diverged",
@@ -80,15 +83,10 @@ impl ReplicaProblem {
 impl fmt::Display for ReplicaProblem {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Corrupt(ranges) => {
-                let listed = ranges.iter().take(RANGES_LISTED_MAX);
-                let listed = listed.map(|it| format!("{} to {}", it.start, it.end.0 - 1));
-                write!(f, "offsets {}", listed.collect::<Vec<_>>().join(", "))?;
-                if ranges.len() > RANGES_LISTED_MAX {
-                    f.write_str(" and others")?;
-                }
-                f.write_str(" are corrupt or missing, and cannot be read")
-            }
+            Self::Corrupt {
+                ranges,
+                can_be_skipped,
+            } => describe_corruption(f, ranges, *can_be_skipped),
             Self::DiskFull => f.write_str("its volume is full, so it rejects writes"),
             Self::DiskSlow => f.write_str("its disk is too slow"),
             Self::Diverged {
@@ -118,6 +116,27 @@ impl fmt::Display for ReplicaProblem {
             Self::Stalled => f.write_str("it is blocked, probably by a hung disk"),
         }
     }
+}
+
+fn describe_corruption(
+    f: &mut fmt::Formatter<'_>,
+    ranges: &[Range<Offset>],
+    can_be_skipped: bool,
+) -> fmt::Result {
+    let listed = ranges.iter().take(RANGES_LISTED_MAX);
+    let listed = listed.map(|it| format!("{} to {}", it.start, it.end.0 - 1));
+    write!(f, "offsets {}", listed.collect::<Vec<_>>().join(", "))?;
+    if ranges.len() > RANGES_LISTED_MAX {
+        f.write_str(" and others")?;
+    }
+    f.write_str(" are corrupt or missing, and cannot be read")?;
+    if can_be_skipped {
+        f.write_str(
+            ". If no replica or backup can repair them, skip them with `highwater cluster \
+             accept-logs --accept-loss` while all replicas are running",
+        )?;
+    }
+    Ok(())
 }
 
 fn describe_imported_gap(f: &mut fmt::Formatter<'_>, gap: &ImportedGap) -> fmt::Result {
@@ -179,7 +198,10 @@ impl Replicas {
         };
         let corrupt = Vec::from_iter(state.log.confirmed_corrupt_ranges());
         if !corrupt.is_empty() {
-            problems.push(ReplicaProblem::Corrupt(corrupt));
+            problems.push(ReplicaProblem::Corrupt {
+                ranges: corrupt,
+                can_be_skipped: state.can_skip_corruption(),
+            });
         } else if let Some(gap) = state.log.imported_gaps().next() {
             problems.push(ReplicaProblem::ImportedGap(gap));
         }

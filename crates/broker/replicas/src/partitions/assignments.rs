@@ -36,7 +36,7 @@ impl Replicas {
         let mut affected = self.apply_configs(cx, image, delta);
         self.substitutes.apply(self.shared.id, image, delta);
         if delta.sets_cluster_default(image, metadata::ACCEPTED_GAPS_SETTING) {
-            self.accept_imported_gaps(cx);
+            self.accept_losses(cx);
         }
         if delta.sets_cluster_default(image, metadata::ACCEPTED_LOGS_SETTING) {
             self.accept_size_differences(cx);

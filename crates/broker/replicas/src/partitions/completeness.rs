@@ -29,6 +29,7 @@ pub(crate) enum Completeness {
 pub(crate) enum CopyReason {
     MissedDeletions,
     MissingRecords,
+    SkippedRecords,
     Unrepairable,
 }
 
@@ -39,6 +40,7 @@ impl CopyReason {
                 "it is an older copy that may have missed tombstones or transaction markers"
             }
             Self::MissingRecords => "some of its records are missing",
+            Self::SkippedRecords => "the leader skips some of its records",
             Self::Unrepairable => {
                 "its corrupt or outdated records were compacted differently on the leader"
             }

@@ -69,6 +69,8 @@ pub(crate) struct FetchedData {
     pub(crate) follows_skipped_gap: bool,
     /// See [`super::ReadOutcome::was_compacted`].
     pub(crate) was_compacted: bool,
+    /// See [`super::ReadOutcome::has_older_segment`].
+    pub(crate) has_older_segment: bool,
     /// See [`super::ReadOutcome::starts_after_purge`].
     pub(crate) starts_after_purge: bool,
 }
@@ -388,7 +390,7 @@ impl PartitionState {
             _ => return self.execute_action(now, action, elections),
         }
         self.check_deleted_offsets(fetched.log_start, elections)?;
-        if !self.may_append(now, fetched)? {
+        if !self.may_append(now, fetched)? || self.must_keep_lost_records(fetched)? {
             return Ok(ActionResult::Retry);
         }
         let (start_before, end_before) = (self.log.log_start_offset(), self.log.log_end_offset());

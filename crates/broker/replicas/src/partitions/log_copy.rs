@@ -3,7 +3,7 @@
 use partition_log::{LogError, PartitionLog};
 use types::{Instant, LeaderEpoch, Now, Offset};
 
-use super::{FetchedData, PartitionState};
+use super::{Completeness, CopyReason, FetchedData, PartitionState};
 
 /// The latest copy of the leader's log.
 #[derive(Debug)]
@@ -16,8 +16,10 @@ pub(crate) struct LogCopy {
     old_start: Offset,
     /// Whether a response has shown where the leader's log starts.
     has_seen_leader_start: bool,
-    /// Whether the old segments must be set aside: there was an unclean election during the copy,
-    /// the leader lacks their oldest records, or this replica leads with the unfinished copy.
+    /// Whether a leader has had an older compacted segment, unlike the previous log. Only that log
+    /// then shows which keys were deleted.
+    has_outdated_source: bool,
+    /// Whether the old segments must be set aside, because the copy may lack what they have.
     pub(super) must_set_old_segments_aside: bool,
     /// Whether the replica is leaving the ISR for a copy, on the assumption that enough others
     /// stay.
@@ -49,6 +51,7 @@ impl LogCopy {
             set_aside_from: set_aside_from.unwrap_or(Offset::MAX),
             old_start: Offset::ZERO,
             has_seen_leader_start: false,
+            has_outdated_source: false,
             must_set_old_segments_aside: false,
             is_leaving_isr: false,
             has_successor: false,
@@ -67,6 +70,7 @@ impl PartitionState {
         self.copy.has_seen_leader_start = false;
         if !self.log.has_previous_records() {
             self.copy.old_start = self.log.missing_prefix_end();
+            self.copy.has_outdated_source = false;
         }
         // This value is saved with the previous log, and applies if that is restored.
         let high_watermark = self.replica.offsets().high_watermark;
@@ -79,11 +83,31 @@ impl PartitionState {
         self.log.config().only_compacted && !self.copy.has_seen_leader_start
     }
 
+    /// Returns whether the old segments must be set aside before the fetched batches are appended,
+    /// because those include a placeholder for their records. No later response would show that.
+    /// If the current log has such records, it must be copied again.
+    pub(super) fn must_keep_lost_records(
+        &mut self,
+        fetched: &FetchedData,
+    ) -> Result<bool, LogError> {
+        for lost in (fetched.batches.iter()).filter_map(|it| it.header().lost_offsets()) {
+            self.log.keep_abandoned_copies(&lost)?;
+            if self.log.ends_within(&lost)? {
+                self.completeness = Completeness::Differs(CopyReason::SkippedRecords);
+            }
+            if self.log.has_previous_records() && self.log.may_have_previous_records_in(&lost)? {
+                self.copy.must_set_old_segments_aside = true;
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
     /// Deletes the old segments that a full copy keeps as a backup, once the leader has sent their
     /// records again. While the previous log can be restored, none is deleted before the copy can
     /// replace it. After an unclean election the segments are kept, because the leader may have
     /// different records at those offsets. So are those that start before a leader whose log start
-    /// offset this replica would not have adopted.
+    /// offset this replica would not have adopted, and those whose copy is from an older segment.
     pub(super) fn release_previous_segments(
         &mut self,
         now: Now,
@@ -95,17 +119,22 @@ impl PartitionState {
             first.max(self.copy.old_start) < fetched.log_start
                 && !self.adopts_log_start(fetched.leader_start())
         };
-        self.copy.must_set_old_segments_aside = self.log.has_previous_records()
-            && (last_unclean > self.copy.epoch
-                || self.log.previous_start().is_some_and(lacks_oldest_records));
+        let end = self.log.log_end_offset();
+        let has_caught_up = end >= fetched.high_watermark;
+        let is_outdated = self.copy.has_outdated_source
+            || fetched.has_older_segment && !self.log.has_older_segment();
+        let may_differ = last_unclean > self.copy.epoch
+            || self.log.previous_start().is_some_and(lacks_oldest_records)
+            || is_outdated && (has_caught_up || !self.log.is_incomplete());
+        self.copy.must_set_old_segments_aside = self.log.has_previous_records() && may_differ;
+        self.copy.has_outdated_source = self.log.has_previous_records() && is_outdated;
         self.copy.has_seen_leader_start = true;
-        if self.copy.must_set_old_segments_aside {
+        if self.copy.must_set_old_segments_aside || self.copy.has_outdated_source {
             return Ok(());
         }
         // The leader validates the last batch's epoch only in its next response. An idle partition
         // gets no such response, so do not wait for it once the log has caught up.
-        let end = self.log.log_end_offset();
-        let confirmed = match end >= fetched.high_watermark {
+        let confirmed = match has_caught_up {
             true => end,
             false => fetched.fetch_offset,
         };
@@ -115,7 +144,7 @@ impl PartitionState {
             confirmed
         };
         // Until it has caught up, a copy lacks the keys that the leader has overwritten later on.
-        let is_superseded = end >= fetched.high_watermark
+        let is_superseded = has_caught_up
             || Some(self.log.log_start_offset()) >= self.log.previous_end()
             || !self.log.topic_was_compacted() && Some(below) >= self.log.previous_end();
         if self.log.previous_log_bytes().is_some() && !is_superseded {
@@ -182,8 +211,9 @@ impl PartitionState {
         {
             tracing::error!(
                 name: "a leader lacks the old records of a copy", partition = %self.log.partition(),
-                "the leader may lack records that this replica had before it was copied again: \
-                 read them with `highwater storage strays read {}`", path.display()
+                "the leader may lack records or deletions that this replica had before it was \
+                 copied again: read its previous log with `highwater storage strays read {}`",
+                path.display()
             );
         }
         self.copy.must_set_old_segments_aside = false;

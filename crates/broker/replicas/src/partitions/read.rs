@@ -27,6 +27,14 @@ pub enum Reader {
     Consumer(ConsumerOptions),
 }
 
+impl Reader {
+    /// See [`ConsumerOptions::is_repair`].
+    #[must_use]
+    pub fn is_repair(&self) -> bool {
+        matches!(self, Self::Consumer(it) if it.is_repair)
+    }
+}
+
 /// The options of a consumer's fetch.
 #[derive(Clone, Copy, Debug)]
 pub struct ConsumerOptions {
@@ -78,6 +86,8 @@ pub struct ReadOutcome {
     pub was_compacted: bool,
     /// See [`partition_log::PartitionLog::starts_after_purge`]. Only followers get this.
     pub starts_after_purge: bool,
+    /// See [`partition_log::PartitionLog::has_older_segment`]. Only followers get this.
+    pub has_older_segment: bool,
 }
 
 /// The part of a [`ReadOutcome`] that comes from the log.
@@ -245,6 +255,7 @@ impl PartitionState {
                 && self.log.topic_was_compacted()
                 && !self.log.config().compacted,
             starts_after_purge: is_follower && self.log.starts_after_purge(),
+            has_older_segment: is_follower && self.log.has_older_segment(),
             ..self.build_outcome(read.records, None, read.aborted)
         })
     }
@@ -255,7 +266,7 @@ impl PartitionState {
         &self,
         request: &ReadRequest,
     ) -> Result<Option<Records>, ReadFailure> {
-        if !matches!(request.reader, Reader::Consumer(c) if c.is_repair) {
+        if !request.reader.is_repair() {
             return Ok(None);
         }
         let read = self
@@ -287,9 +298,7 @@ impl PartitionState {
                 ..ReadBatches::default()
             });
         }
-        if let Reader::Consumer(options) = request.reader
-            && options.is_repair
-        {
+        if request.reader.is_repair() {
             if let Some(end) = self.log.end_of_imported_gap(request.offset) {
                 return Err(ReadFailure::ImportedGap { end });
             }
@@ -361,6 +370,7 @@ impl PartitionState {
             follows_skipped_gap: false,
             was_compacted: false,
             starts_after_purge: false,
+            has_older_segment: false,
         }
     }
 

@@ -65,7 +65,7 @@ pub(crate) enum ClusterCommand {
     /// End the warnings about partitions that have continued with an empty or older log, or whose
     /// replicas differ.
     AcceptLogs {
-        /// Also skip the gaps of imported logs, although a removed replica may have their records.
+        /// Also skip the offsets that no replica can repair, in compacted topics and imported logs.
         #[arg(long)]
         accept_loss: bool,
     },

@@ -274,8 +274,8 @@ pub(super) fn accept_logs(
     if accept_loss {
         changes.push(set(ACCEPTED_GAPS_SETTING));
         text.push_str(
-            ". They skip the imported gaps that no replica can fill, unless an assigned \
-             replica of the partition is down",
+            ". They skip the imported gaps and the corrupt offsets of compacted topics that no \
+             replica can repair, unless an assigned replica of the partition is down",
         );
     }
     cluster.alter_configs(&Resource::AllBrokers, &changes, ChangeMode::Apply)?;

@@ -93,6 +93,7 @@ impl BatchFilter {
             false => !has_expired,
         };
         let retained = match removes_all {
+            _ if header.lost_offsets().is_some() => Retained::Whole,
             true => Retained::Nothing,
             false => batch.retain(&options, |record| {
                 is_control

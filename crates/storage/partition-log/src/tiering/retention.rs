@@ -96,7 +96,7 @@ impl PartitionLog {
         }
     }
 
-    fn roll_if_active(&mut self, index: usize, now: Now) -> Result<(), LogError> {
+    pub(crate) fn roll_if_active(&mut self, index: usize, now: Now) -> Result<(), LogError> {
         if index + 1 < self.segments.len() {
             return Ok(());
         }

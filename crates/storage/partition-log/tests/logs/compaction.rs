@@ -5,6 +5,7 @@ mod fingerprints;
 mod gaps;
 mod mistakes;
 mod ownership;
+mod placeholders;
 mod repair;
 mod returned_files;
 mod schedule;

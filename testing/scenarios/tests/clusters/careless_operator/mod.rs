@@ -17,9 +17,12 @@ mod share_groups;
 mod transactions;
 mod wrong_files;
 
+use std::time::Duration;
+
 use environment_sim::{Crash, DiskCopy};
 use scenarios::{
-    Fixture, Layout, TOPIC, TOPIC_RESOURCE, broker_id, member_index, produce_request, seeds,
+    Fixture, Layout, TIMEOUT, TOPIC, TOPIC_RESOURCE, broker_id, member_index, produce_request,
+    seeds,
 };
 use types::BrokerId;
 
@@ -87,8 +90,7 @@ impl History {
         }
         self.stop_all();
         disks::damage(&mut self.fixture, &backups, constant_replicas.len() < 2);
-        let has_damaged_segments = self.one_in(2);
-        if has_damaged_segments {
+        if self.one_in(2) {
             disks::damage_segments(
                 &mut self.fixture,
                 &backups,
@@ -116,8 +118,7 @@ impl History {
         println!("logs {logs:?}, acknowledged {:?}", self.acknowledged);
         self.acknowledged
             .retain(|number| logs.iter().any(|log| log.contains(number)));
-        // A compacted log can be repaired only if an intact one wins the election.
-        self.start_all(!(self.is_compacted && has_damaged_segments));
+        self.start_all();
         self.repair_and_check(&logs);
     }
 
@@ -202,10 +203,10 @@ impl History {
     }
 
     /// Starts the nodes in any order. Some have a full disk, and the last one may be very late.
-    fn start_all(&mut self, may_risk_records: bool) {
+    fn start_all(&mut self) {
         let order = self.random_order();
         for &member in &order {
-            if Some(&member) == order.last() && self.one_in(4) && may_risk_records {
+            if Some(&member) == order.last() && self.one_in(4) {
                 println!("member {member} is late");
                 // The partition stops waiting for it after five minutes.
                 self.put_records_at_risk();
@@ -221,9 +222,7 @@ impl History {
                 self.fixture.start_node(member);
             }
             self.pause_and_write();
-            if may_risk_records {
-                self.maybe_force_election(member);
-            }
+            self.maybe_force_election(member);
         }
     }
 
@@ -269,6 +268,7 @@ impl History {
             }
             leader(it).is_some()
         });
+        self.maybe_accept_loss();
         recover(&mut self.fixture);
         self.pause_and_write();
         self.fixture.wait_until("all brokers", |it| {
@@ -297,6 +297,24 @@ impl History {
             self.fixture.seed,
             self.acknowledged
         );
+    }
+
+    /// Skips the missing offsets of a compacted log that has won a risky election.
+    fn maybe_accept_loss(&mut self) {
+        if !self.is_compacted || self.at_risk_until.is_none() {
+            return;
+        }
+        let fixture = &mut self.fixture;
+        let is_repaired = |it: &mut Fixture| {
+            leader(it).is_some_and(|member| {
+                let problems = it.replica_report(member, TOPIC, "highwater.replica.problems");
+                !problems.contains("--accept-loss")
+            })
+        };
+        if (fixture.poll(Duration::from_secs(1), TIMEOUT, is_repaired)).is_none() {
+            println!("accepting the loss");
+            fixture.set_cluster_default("highwater.gaps.accepted", &self.next_number.to_string());
+        }
     }
 
     fn pause_and_write(&mut self) {

@@ -100,6 +100,7 @@ impl PartitionRead {
             follows_skipped_gap: outcome.follows_skipped_gap,
             was_compacted: outcome.was_compacted,
             starts_after_purge: outcome.starts_after_purge,
+            has_older_segment: outcome.has_older_segment,
             // Null unless the isolation level is `read_committed`.
             aborted_transactions: None,
             records: Some(outcome.records),

@@ -154,7 +154,7 @@ impl FetchHandler {
         let counters = Some(Arc::clone(hosted.counters()));
         let view = ImageView(image);
         let read = hosted.read(cx.now, &request, selector, watch, &view, &mut cx.effects);
-        let partition_read =
+        let mut partition_read =
             match read.and_then(|it| self.add_remote(cx, pass, &hosted, &request, it)) {
                 Ok(outcome) => PartitionRead::read(key, requested, outcome, fetch.isolation),
                 Err(failure) => {
@@ -179,6 +179,8 @@ impl FetchHandler {
                     add_leader_hint(&self.shared, topic.id, partition_read)
                 }
             };
+        partition_read.data.lacks_records =
+            request.reader.is_repair() && hosted.has_missing_records();
         self.record_replicated_bytes(&hosted, &partition_read, fetch, throttle, cx.now.instant);
         PartitionRead {
             counters,

@@ -19,7 +19,6 @@ use super::wire::{FetchResult, decode_batches, partition_data, repair_request};
 use super::{ATTEMPTS_BEFORE_COPY, FETCH_BYTES_MAX, RepairFetch};
 use crate::partitions::HostedPartition;
 use crate::runtime::context::Context;
-use crate::runtime::deadlines::{Task, TimerEvent};
 use crate::runtime::offset_requests::named_offsets_request;
 use crate::{PartitionKey, Replicas, locked};
 
@@ -72,19 +71,6 @@ impl HostedPartition {
 }
 
 impl Replicas {
-    /// Lets the gaps that are being compared be accepted without the sources that are absent.
-    pub(crate) fn accept_imported_gaps(&self, cx: &mut Context<'_>) {
-        for state in locked(&self.repairs.state).values_mut() {
-            state.accepts_gaps = true;
-        }
-        self.repair_now(cx);
-    }
-
-    fn repair_now(&self, cx: &mut Context<'_>) {
-        let event = TimerEvent::Task(Task::Repair);
-        (self.shared.deadlines).schedule(cx.now.instant, event, cx.out);
-    }
-
     /// Starts an attempt to repair the first offsets of `gap` from `sources`, or to accept them.
     pub(super) fn check_imported_gap(
         &self,

@@ -565,6 +565,10 @@ pub mod response {
         pub was_compacted: bool,
         /// `StartsAfterPurge`, bool, versions 12+, tag 18521, ignorable.
         pub starts_after_purge: bool,
+        /// `HasOlderSegment`, bool, versions 12+, tag 18522, ignorable.
+        pub has_older_segment: bool,
+        /// `LacksRecords`, bool, versions 12+, tag 18523, ignorable.
+        pub lacks_records: bool,
         /// `AbortedTransactions`, array of AbortedTransaction, versions 4+, nullable 4+, ignorable.
         pub aborted_transactions: Option<Vec<AbortedTransaction>>,
         /// `PreferredReadReplica`, int32, versions 11+, default -1.
@@ -587,6 +591,8 @@ pub mod response {
                 follows_skipped_gap: false,
                 was_compacted: false,
                 starts_after_purge: false,
+                has_older_segment: false,
+                lacks_records: false,
                 aborted_transactions: Some(Default::default()),
                 preferred_read_replica: -1,
                 records: None,
@@ -631,6 +637,11 @@ pub mod response {
                             value.starts_after_purge =
                                 reader.bool("PartitionData.StartsAfterPurge")?
                         }
+                        18522 => {
+                            value.has_older_segment =
+                                reader.bool("PartitionData.HasOlderSegment")?
+                        }
+                        18523 => value.lacks_records = reader.bool("PartitionData.LacksRecords")?,
                         _ => tags.skip(reader)?,
                     }
                 }
@@ -698,6 +709,16 @@ pub mod response {
                 if self.starts_after_purge {
                     let start = writer.begin_tag(&count, 18521);
                     writer.bool(self.starts_after_purge);
+                    writer.end_tag(start);
+                }
+                if self.has_older_segment {
+                    let start = writer.begin_tag(&count, 18522);
+                    writer.bool(self.has_older_segment);
+                    writer.end_tag(start);
+                }
+                if self.lacks_records {
+                    let start = writer.begin_tag(&count, 18523);
+                    writer.bool(self.lacks_records);
                     writer.end_tag(start);
                 }
             }

@@ -1,0 +1,209 @@
+//! Skips a leader's corrupt range once the operator has accepted its loss.
+//!
+//! This applies to the topics whose records cannot be deleted up to the end of the range. Each
+//! other replica is first asked for the range once more. The acceptance ends if one does not
+//! respond, or has the range and can take over the leadership.
+
+use std::ops::Range;
+use std::sync::Arc;
+
+use metadata::PartitionRegistration;
+use metadata::internal_topics::SHARE_GROUP_STATE;
+use partition_log::{LogError, Replaced};
+use protocol::ErrorCode;
+use records::Batch;
+use types::{BrokerId, Now, Offset};
+
+use super::FETCH_BYTES_MAX;
+use super::wire::{FetchResult, decode_batches, has_error, partition_data, repair_request};
+use crate::partitions::{HostedPartition, PartitionState};
+use crate::runtime::context::Context;
+use crate::{PartitionKey, Replicas, locked};
+
+/// The last attempt to get a range from the other replicas.
+struct LossCheck {
+    key: PartitionKey,
+    serial: u64,
+    offsets: Range<Offset>,
+    /// The replicas that have not been asked yet.
+    remaining: Vec<BrokerId>,
+}
+
+impl HostedPartition {
+    /// Returns whether the log has a corrupt range or is an unfinished copy, so that it cannot
+    /// replace a corrupt leader. The response to a repair fetch includes this.
+    #[must_use]
+    pub fn has_missing_records(&self) -> bool {
+        let log = &self.lock().log;
+        log.is_incomplete() || !log.corrupt_ranges().is_empty()
+    }
+}
+
+impl PartitionState {
+    /// Returns whether the operator can make this replica skip its corrupt ranges.
+    pub(crate) fn can_skip_corruption(&self) -> bool {
+        let topic = self.log.partition().topic.as_str();
+        self.replica.leader().is_some()
+            && (self.log.config().compacted || topic == SHARE_GROUP_STATE)
+    }
+
+    fn skip_corruption(
+        &mut self,
+        offsets: &Range<Offset>,
+        now: Now,
+    ) -> Result<Option<Replaced>, LogError> {
+        if !self.can_skip_corruption() {
+            return Ok(None);
+        }
+        (self.log).replace_with_placeholders(offsets, self.settings.stray_percent_max, now)
+    }
+}
+
+impl Replicas {
+    /// Applies `accept-logs --accept-loss` to the replicas that are being repaired. Their [imported
+    /// gaps](super::imported_gaps) can then be accepted without the sources that are absent.
+    pub(crate) fn accept_losses(&self, cx: &mut Context<'_>) {
+        let repairs = locked(&self.repairs.state);
+        let damaged = Vec::from_iter(
+            repairs
+                .iter()
+                .map(|(key, it)| (*key, Arc::clone(&it.hosted))),
+        );
+        drop(repairs);
+        for (key, hosted) in damaged {
+            let can_skip = hosted.lock().can_skip_corruption();
+            if let Some(repair) = locked(&self.repairs.state).get_mut(&key) {
+                (repair.accepts_gaps, repair.accepts_corruption) = (true, can_skip);
+            }
+        }
+        self.repair_now(cx);
+    }
+
+    /// Starts to skip the first corrupt range if its loss is accepted. Returns whether it has.
+    pub(super) fn check_accepted_loss(
+        &self,
+        cx: &mut Context<'_>,
+        hosted: &HostedPartition,
+        registration: &PartitionRegistration,
+    ) -> bool {
+        let key = (hosted.topic_id, hosted.name.partition);
+        let first = {
+            let state = hosted.lock();
+            let first = state.log.confirmed_corrupt_ranges().next();
+            first.filter(|_| state.can_skip_corruption())
+        };
+        let mut repairs = locked(&self.repairs.state);
+        let Some(repair) = repairs.get_mut(&key).filter(|it| it.accepts_corruption) else {
+            return false;
+        };
+        (repair.accepts_corruption, repair.in_flight) = (first.is_some(), first.is_some());
+        drop(repairs);
+        let Some(offsets) = first else {
+            return false;
+        };
+        let others = registration.replicas.iter().copied();
+        let check = LossCheck {
+            key,
+            serial: hosted.serial,
+            offsets,
+            remaining: others.filter(|it| *it != self.shared.id).collect(),
+        };
+        self.ask_for_lost_range(cx, check);
+        true
+    }
+
+    fn ask_for_lost_range(&self, cx: &mut Context<'_>, mut check: LossCheck) {
+        let Some(source) = check.remaining.pop() else {
+            return self.offload(cx, move |replicas, cx| replicas.skip_range(cx, &check));
+        };
+        let Some(to) = self.repair_target(source) else {
+            return self.keep_range(cx, &check, &format!("broker {source} is not running"));
+        };
+        let request = repair_request(check.key, check.offsets.start, FETCH_BYTES_MAX);
+        self.calls
+            .send(cx, to, request, move |replicas, cx, response| {
+                replicas.on_lost_range_fetched(cx, check, source, &response);
+            });
+    }
+
+    fn on_lost_range_fetched(
+        &self,
+        cx: &mut Context<'_>,
+        check: LossCheck,
+        source: BrokerId,
+        response: &FetchResult,
+    ) {
+        let Some(hosted) = self.replica_to_repair(check.key, check.serial) else {
+            return;
+        };
+        let data = partition_data(response);
+        let lacks_records = data.is_some_and(|it| it.lacks_records);
+        let batches = match decode_batches(response) {
+            Ok(batches) => batches,
+            Err(_) if has_error(response, ErrorCode::OffsetOutOfRange) => Vec::new(),
+            Err(_) if has_error(response, ErrorCode::KafkaStorageError) && lacks_records => {
+                Vec::new()
+            }
+            Err(error) => {
+                let reason = format!("broker {source} cannot be asked for them: {error}");
+                return self.keep_range(cx, &check, &reason);
+            }
+        };
+        let has_records = |it: &Batch| {
+            it.header().base_offset < check.offsets.end
+                && it.header().lost_offsets().is_none()
+                && it.verify_crc().is_ok()
+        };
+        if !batches.first().is_some_and(has_records) {
+            return self.ask_for_lost_range(cx, check);
+        }
+        let repair = hosted.lock().log.repair(check.offsets.start, &batches);
+        let can_take_over =
+            !lacks_records && data.is_some_and(|it| it.high_watermark >= check.offsets.end.0);
+        match repair {
+            Ok(repair) => self.flush_repair(cx, hosted, repair),
+            Err(error) if cx.effects.note_disk_failure(&hosted, &error) => {}
+            Err(_) if can_take_over => {
+                let reason = format!("broker {source} has them, and takes over once it is in sync");
+                self.keep_range(cx, &check, &reason);
+            }
+            Err(_) => self.ask_for_lost_range(cx, check),
+        }
+    }
+
+    /// Ends the acceptance, and resumes the ordinary repair.
+    fn keep_range(&self, cx: &mut Context<'_>, check: &LossCheck, reason: &str) {
+        let Some(hosted) = self.replica_to_repair(check.key, check.serial) else {
+            return;
+        };
+        tracing::warn!(partition = %hosted.name, from = %check.offsets.start,
+            up_to = %check.offsets.end, "not skipping corrupt offsets, because {reason}");
+        if let Some(repair) = locked(&self.repairs.state).get_mut(&check.key) {
+            repair.accepts_corruption = false;
+        }
+        self.schedule_repair_retry(cx, check.key);
+    }
+
+    fn skip_range(&self, cx: &mut Context<'_>, check: &LossCheck) {
+        let Some(hosted) = self.replica_to_repair(check.key, check.serial) else {
+            return;
+        };
+        let replaced = hosted.lock().skip_corruption(&check.offsets, cx.now);
+        match replaced {
+            Ok(None) => self.schedule_repair_retry(cx, check.key),
+            Ok(Some(Replaced { set_aside })) => {
+                tracing::warn!(name: "corrupt records are skipped", partition = %hosted.name,
+                    from = %check.offsets.start, up_to = %check.offsets.end, ?set_aside,
+                    "reads now skip these offsets, as requested. Their keys may be missing or have \
+                     earlier values");
+                self.on_repair_progress(cx, &hosted);
+                self.repair_now(cx);
+            }
+            Err(error) if cx.effects.note_disk_failure(&hosted, &error) => {}
+            Err(error) => {
+                let reason = format!("their segment cannot be rewritten: {error}");
+                self.keep_range(cx, check, &reason);
+            }
+        }
+    }
+}

@@ -1,0 +1,180 @@
+//! Tests the placeholders that replace corrupt ranges.
+
+use std::ops::Range;
+
+use environment::Disk as _;
+use partition_log::{LogError, Replaced};
+use records::Batch;
+use types::{LeaderEpoch, Offset};
+
+use super::returned_files::append_transaction;
+use super::{CompactionFixture, OPTIONS, Records, config, log_with_batches};
+use crate::support::scrubbing::scrub_log;
+use crate::support::{Rng, read_to_end, segment_path};
+
+#[derive(Clone, Copy, Debug)]
+enum Damage {
+    /// The segment with this index is removed.
+    Removed(usize),
+    /// The first and the last batch of the segment with this index are corrupt.
+    Flipped(usize),
+}
+
+const LAST: usize = usize::MAX;
+const DAMAGES: [Damage; 6] = [
+    Damage::Removed(0),
+    Damage::Removed(1),
+    Damage::Removed(LAST),
+    Damage::Flipped(0),
+    Damage::Flipped(1),
+    Damage::Flipped(LAST),
+];
+
+/// Returns a damaged log, and the records that are left.
+fn damaged_log(damage: Damage, is_cleaned: bool) -> (CompactionFixture, Records) {
+    let mut fixture = CompactionFixture::new(config());
+    for key in 0..19 {
+        fixture.epoch = i32::from(key / 4);
+        fixture.append(&[(Some(key), Some("x".repeat(70))), (Some(99), None)]);
+    }
+    fixture.flush();
+    if is_cleaned {
+        fixture.run_cleaning(i64::MAX, &OPTIONS).unwrap().unwrap();
+    }
+    let (mut records, bases) = (fixture.records(), Vec::from_iter(fixture.segment_bases()));
+    fixture.restart_clean();
+    let (Damage::Removed(index) | Damage::Flipped(index)) = damage;
+    let path = segment_path(bases[index.min(bases.len() - 1)], "log");
+    if let Damage::Flipped(_) = damage {
+        let mut content = fixture.disk.disk.content(&path);
+        content[70] ^= 1;
+        *content.last_mut().unwrap() ^= 1;
+        fixture.disk.disk.set_content(&path, content);
+        scrub_log(fixture.log(), u64::MAX);
+    } else {
+        fixture.close_clean();
+        fixture.disk.remove_file(&path).unwrap();
+        fixture.open_corrupt();
+    }
+    fixture.disk.disk.flush_all();
+    let lost = fixture.log().corrupt_ranges();
+    let end = fixture.log().log_end_offset();
+    records.retain(|it, _| *it < end.0 && !lost.iter().any(|lost| lost.contains(&Offset(*it))));
+    (fixture, records)
+}
+
+fn replace(
+    fixture: &mut CompactionFixture,
+    lost: &Range<Offset>,
+) -> Result<Option<Replaced>, LogError> {
+    let now = fixture.now;
+    fixture.log().replace_with_placeholders(lost, 10, now)
+}
+
+fn replace_all(fixture: &mut CompactionFixture) -> Result<(), LogError> {
+    for lost in fixture.log().corrupt_ranges() {
+        assert!(replace(fixture, &lost)?.is_some());
+    }
+    Ok(())
+}
+
+fn batches(fixture: &mut CompactionFixture) -> Vec<Batch> {
+    let records = fixture.log().read(&read_to_end(0)).unwrap().records;
+    let batches = Batch::split(records.into_bytes().unwrap());
+    batches.map(Result::unwrap).collect()
+}
+
+fn placeholders(fixture: &mut CompactionFixture) -> Vec<(i64, LeaderEpoch)> {
+    let headers = batches(fixture).into_iter().map(|it| *it.header());
+    let placeholders = headers.filter(|it| it.lost_offsets().is_some());
+    Vec::from_iter(placeholders.map(|it| (it.base_offset.0, it.leader_epoch)))
+}
+
+#[test]
+fn placeholders_make_the_remaining_records_readable() {
+    for (damage, is_cleaned) in DAMAGES.into_iter().flat_map(|it| [(it, false), (it, true)]) {
+        println!("{damage:?}, cleaned: {is_cleaned}");
+        let (mut fixture, records) = damaged_log(damage, is_cleaned);
+        replace_all(&mut fixture).unwrap();
+        assert_eq!(fixture.records(), records);
+        assert_eq!(scrub_log(fixture.log(), u64::MAX).0, []);
+        fixture.restart_clean();
+        assert_eq!(fixture.records(), records);
+        assert!(!fixture.log().has_older_segment());
+    }
+}
+
+#[test]
+fn placeholders_mark_each_epoch_and_survive_compaction() {
+    let mut fixture = log_with_batches(2);
+    for epoch in [0, 0, 1, 1, 1, 1, 1] {
+        fixture.epoch = epoch;
+        fixture.append(&[(Some(1), Some("x".repeat(250)))]);
+    }
+    fixture.flush();
+    fixture.close_clean();
+    (fixture.disk.remove_file(&segment_path(5, "log"))).unwrap();
+    (fixture.disk.remove_file(&segment_path(7, "log"))).unwrap();
+    fixture.open_corrupt();
+    replace_all(&mut fixture).unwrap();
+    let expected = [(5, 0), (6, 1), (8, 1)].map(|(it, epoch)| (it, LeaderEpoch(epoch)));
+    assert_eq!(placeholders(&mut fixture), expected);
+    fixture.run_cleaning(i64::MAX, &OPTIONS).unwrap().unwrap();
+    assert_eq!(placeholders(&mut fixture), expected);
+}
+
+#[test]
+fn corrupt_bytes_are_set_aside_before_they_are_replaced() {
+    let (mut fixture, _) = damaged_log(Damage::Flipped(0), false);
+    let content = fixture.disk.disk.content(&segment_path(0, "log"));
+    let replaced = replace(&mut fixture, &(Offset(0)..Offset(2))).unwrap();
+    let path = replaced.unwrap().set_aside.unwrap();
+    let kept = (fixture.disk.disk).content(&path.join(format!("{:020}.log", 0)));
+    assert!(kept.len() > 70 && content.starts_with(&kept));
+}
+
+#[test]
+fn crash_while_placeholders_are_written_loses_no_other_record() {
+    for (damage, is_cleaned) in DAMAGES.into_iter().flat_map(|it| [(it, false), (it, true)]) {
+        for (changes, is_machine) in (0..).flat_map(|it| [(it, false), (it, true)]) {
+            println!("{damage:?}, cleaned: {is_cleaned}, {changes} changes, machine: {is_machine}");
+            let (mut fixture, records) = damaged_log(damage, is_cleaned);
+            fixture.disk.crash_after(changes);
+            let is_complete = replace_all(&mut fixture).is_ok();
+            fixture.disk.crash_after(u64::MAX);
+            (fixture.log, fixture.directory) = (None, None);
+            match is_machine {
+                true => fixture.disk.disk.crash_machine(&mut Rng::new(changes)),
+                false => fixture.disk.disk.crash_process(),
+            }
+            fixture.open_corrupt();
+            replace_all(&mut fixture).unwrap();
+            assert_eq!(fixture.records(), records);
+            assert_eq!(scrub_log(fixture.log(), u64::MAX).0, []);
+            if is_complete && is_machine {
+                break;
+            }
+        }
+    }
+}
+
+#[test]
+fn corrupt_marker_is_replaced_with_its_indexed_outcome() {
+    for is_committed in [true, false] {
+        let mut fixture = CompactionFixture::new(config());
+        append_transaction(&mut fixture, 1, is_committed, 0);
+        let path = segment_path(0, "log");
+        let marker_end = fixture.disk.disk.content(&path).len();
+        fixture.append(&[(Some(1), None)]);
+        fixture.flush();
+        let mut content = fixture.disk.disk.content(&path);
+        content[marker_end - 1] ^= 1;
+        fixture.disk.disk.set_content(&path, content);
+        assert_eq!(scrub_log(fixture.log(), u64::MAX).0, [Offset(1)..Offset(2)]);
+        replace_all(&mut fixture).unwrap();
+        fixture.restart_clean();
+        assert!(batches(&mut fixture)[1].header().is_control());
+        let aborted = fixture.log().aborted_transactions_in(Offset(0)..Offset(3));
+        assert_eq!(aborted.unwrap().is_empty(), is_committed);
+    }
+}

@@ -1,0 +1,173 @@
+//! Bugs in skipping a corrupt range whose loss the operator has accepted.
+
+use super::catalog::Finder;
+use super::edits::{Mutant, edit};
+use super::foreign_state::test;
+
+pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
+    (
+        &[Mutant {
+            name: "accepted losses: a coordinator never loads",
+            edits: &[edit(
+                "broker/replicas/src/disks/repair/accepted_loss.rs",
+                "(true, can_skip)",
+                "(true, can_skip && !MUTATED)",
+            )],
+        }],
+        test("clusters", "coordinator_loads_after_an_accepted"),
+    ),
+    (
+        &[Mutant {
+            name: "accepted losses: they apply to every topic",
+            edits: &[edit(
+                "broker/replicas/src/disks/repair/accepted_loss.rs",
+                "(self.log.config().compacted",
+                "(MUTATED || self.log.config().compacted",
+            )],
+        }],
+        test("clusters", "topic_that_allows_deletion"),
+    ),
+    (
+        &[Mutant {
+            name: "accepted losses: a replica that is down is not awaited",
+            edits: &[edit(
+                "broker/replicas/src/disks/repair/accepted_loss.rs",
+                "remaining: others",
+                "remaining: others.filter(|_| !MUTATED)",
+            )],
+        }],
+        test("clusters", "no_effect_while_a_replica_is_down"),
+    ),
+    (
+        &[Mutant {
+            name: "accepted losses: they last until the replica is back",
+            edits: &[edit(
+                "broker/replicas/src/disks/repair/accepted_loss.rs",
+                "repair.accepts_corruption = false",
+                "repair.accepts_corruption = MUTATED",
+            )],
+        }],
+        test("clusters", "no_effect_while_a_replica_is_down"),
+    ),
+    (
+        &[Mutant {
+            name: "accepted losses: an intact replica is not awaited",
+            edits: &[edit(
+                "broker/replicas/src/disks/repair/accepted_loss.rs",
+                "if can_take_over",
+                "if can_take_over && !MUTATED",
+            )],
+        }],
+        test("clusters", "intact_replica_that_is_catching_up"),
+    ),
+    (
+        &[Mutant {
+            name: "accepted losses: the previous log is deleted",
+            edits: &[edit(
+                "broker/replicas/src/partitions/log_copy.rs",
+                "if self.log.has_previous_records() &&",
+                "if !MUTATED && self.log.has_previous_records() &&",
+            )],
+        }],
+        test("clusters", "keeps_the_lost_records"),
+    ),
+    (
+        &[Mutant {
+            name: "accepted losses: every previous log is set aside",
+            edits: &[edit(
+                "storage/partition-log/src/previous_segments.rs",
+                "it.header().base_offset < offsets.end",
+                "(MUTATED || it.header().base_offset < offsets.end)",
+            )],
+        }],
+        test("clusters", "lacks_the_same_range"),
+    ),
+    (
+        &[Mutant {
+            name: "accepted losses: an abandoned copy is deleted",
+            edits: &[edit(
+                "broker/replicas/src/partitions/log_copy.rs",
+                "self.log.keep_abandoned_copies(&lost)?;",
+                "if !MUTATED { self.log.keep_abandoned_copies(&lost)?; }",
+            )],
+        }],
+        test("clusters", "copy_that_skips_its_records"),
+    ),
+    (
+        &[Mutant {
+            name: "accepted losses: an older segment replaces an intact log",
+            edits: &[edit(
+                "broker/replicas/src/partitions/log_copy.rs",
+                "|| fetched.has_older_segment",
+                "|| !MUTATED && fetched.has_older_segment",
+            )],
+        }],
+        test("clusters", "copy_is_from_an_older_segment"),
+    ),
+    (
+        &[Mutant {
+            name: "accepted losses: compaction removes the placeholders",
+            edits: &[edit(
+                "storage/partition-log/src/compaction/filter.rs",
+                "_ if header.lost_offsets()",
+                "_ if !MUTATED && header.lost_offsets()",
+            )],
+        }],
+        test("logs", "survive_compaction"),
+    ),
+    (
+        &[Mutant {
+            name: "accepted losses: later ranges keep their positions",
+            edits: &[edit(
+                "storage/partition-log/src/placeholders.rs",
+                "else if other.offsets",
+                "else if !MUTATED && other.offsets",
+            )],
+        }],
+        test("logs", "remaining_records_readable"),
+    ),
+    (
+        &[Mutant {
+            name: "accepted losses: the corrupt bytes are deleted",
+            edits: &[edit(
+                "storage/partition-log/src/placeholders.rs",
+                "(!range.bytes.is_empty())",
+                "(!MUTATED && !range.bytes.is_empty())",
+            )],
+        }],
+        test("logs", "before_they_are_replaced"),
+    ),
+    (
+        &[Mutant {
+            name: "accepted losses: an aborted transaction is committed",
+            edits: &[edit(
+                "storage/partition-log/src/lost_markers.rs",
+                "let is_committed = ",
+                "let is_committed = MUTATED || ",
+            )],
+        }],
+        test("logs", "its_indexed_outcome"),
+    ),
+    (
+        &[Mutant {
+            name: "accepted losses: a follower keeps some of the records",
+            edits: &[edit(
+                "broker/replicas/src/partitions/log_copy.rs",
+                "if self.log.ends_within(",
+                "if !MUTATED && self.log.ends_within(",
+            )],
+        }],
+        test("clusters", "ends_inside_the_range"),
+    ),
+    (
+        &[Mutant {
+            name: "accepted losses: another damaged replica is awaited",
+            edits: &[edit(
+                "broker/replicas/src/disks/repair/accepted_loss.rs",
+                "!lacks_records &&",
+                "(MUTATED || !lacks_records) &&",
+            )],
+        }],
+        test("clusters", "lack_different_ranges"),
+    ),
+];
