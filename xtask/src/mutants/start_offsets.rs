@@ -10,8 +10,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "start offsets: a follower ignores a purge",
             edits: &[edit(
                 "broker/replicas/src/partitions/start_offsets.rs",
-                "trusts_log_start(leader.is_purge)",
-                "trusts_log_start(leader.is_purge && !MUTATED)",
+                "leader.is_purge)",
+                "leader.is_purge) && (!MUTATED || !self.log.config().only_compacted)",
             )],
         }],
         test("clusters", "follower_that_has_missed_a_purge"),
