@@ -252,8 +252,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "abandoned copies: they outlive their topic",
             edits: &[edit(
                 "storage/partition-log/src/directory/strays/files.rs",
-                "=> tail.cause == TailCause::Precaution",
-                "=> MUTATED || tail.cause == TailCause::Precaution",
+                "Some(tail) => ",
+                "Some(tail) => MUTATED || ",
             )],
         }],
         test("logs", "expires_with_its_topic"),

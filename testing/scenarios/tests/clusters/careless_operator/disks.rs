@@ -12,7 +12,7 @@ use types::Offset;
 use crate::ledger::{REPLICAS, numbers_in, stored};
 use crate::restored_files::CopyMethod::{AllFiles, ChangedFiles, Overwrite, VisibleFiles};
 
-fn directory() -> String {
+pub(super) fn directory() -> String {
     format!("/data/{TOPIC}-0")
 }
 
@@ -131,7 +131,7 @@ pub(super) fn shorten_last_segment(fixture: &mut Fixture, member: usize) {
     file.set_len(len).expect("shortened");
 }
 
-fn remove_files(fixture: &Fixture, member: usize, prefix: &str) {
+pub(super) fn remove_files(fixture: &Fixture, member: usize, prefix: &str) {
     let disk = fixture.disk(member);
     let files = disk.files_below(Path::new(&directory()));
     for path in files.iter().filter(|it| it.starts_with(prefix)) {

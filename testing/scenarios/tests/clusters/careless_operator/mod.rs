@@ -10,6 +10,7 @@ mod branches;
 mod disks;
 mod groups;
 mod health;
+mod lost_ranges;
 mod mounts;
 mod partition_directories;
 mod running_nodes;
@@ -305,6 +306,8 @@ impl History {
             return;
         }
         let fixture = &mut self.fixture;
+        // The scrub may not have found all corruption yet.
+        fixture.run_for_secs(30);
         let is_repaired = |it: &mut Fixture| {
             leader(it).is_some_and(|member| {
                 let problems = it.replica_report(member, TOPIC, "highwater.replica.problems");
