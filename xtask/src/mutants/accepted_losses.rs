@@ -170,4 +170,26 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         }],
         test("clusters", "lack_different_ranges"),
     ),
+    (
+        &[Mutant {
+            name: "accepted losses: the first range blocks the others",
+            edits: &[edit(
+                "broker/replicas/src/disks/repair/accepted_loss.rs",
+                "ranges().last()",
+                "ranges().take(if MUTATED { 1 } else { 9 }).last()",
+            )],
+        }],
+        test("clusters", "ends_between_two_ranges"),
+    ),
+    (
+        &[Mutant {
+            name: "accepted losses: a removed log is deleted",
+            edits: &[edit(
+                "broker/replicas/src/partitions/removal.rs",
+                "|| may_be_skipped",
+                "|| may_be_skipped && !MUTATED",
+            )],
+        }],
+        test("clusters", "kept_after_an_accepted_loss"),
+    ),
 ];

@@ -9,9 +9,9 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         &[Mutant {
             name: "start offsets: a follower ignores a purge",
             edits: &[edit(
-                "broker/replicas/src/partitions/start_offsets.rs",
-                "leader.is_purge)",
-                "leader.is_purge) && (!MUTATED || !self.log.config().only_compacted)",
+                "storage/partition-log/src/compaction/purge.rs",
+                "is_purge ||",
+                "!MUTATED && is_purge ||",
             )],
         }],
         test("clusters", "follower_that_has_missed_a_purge"),

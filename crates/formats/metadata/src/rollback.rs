@@ -14,7 +14,7 @@ use crate::{ConfigResource, Image, LeaderRecoveryState, PartitionRegistration, R
 pub const UNACCEPTED_ROLLBACK: &str = "highwater.unaccepted.rollback";
 /// The cluster-wide setting with the time at which the operator accepted empty or older logs.
 pub const ACCEPTED_LOGS_SETTING: &str = "highwater.logs.accepted";
-/// The cluster-wide setting with the time at which the operator accepted the gaps of imported logs.
+/// The cluster-wide setting with the time at which the operator accepted the loss of offsets.
 pub const ACCEPTED_GAPS_SETTING: &str = "highwater.gaps.accepted";
 /// The cluster-wide setting with the time at which the operator took the store over.
 pub const TAKEOVER_SETTING: &str = "highwater.remote.takeover";
@@ -135,6 +135,17 @@ fn topic_bound_records(mut names: Vec<&str>, bound: ProducerId) -> Vec<Record> {
 }
 
 impl Image {
+    /// Returns the value of [`ACCEPTED_GAPS_SETTING`].
+    #[must_use]
+    pub fn loss_accepted_at(&self) -> Option<Timestamp> {
+        let config = self.config(&ConfigResource::all_brokers())?;
+        config
+            .get(ACCEPTED_GAPS_SETTING)?
+            .parse()
+            .ok()
+            .map(Timestamp)
+    }
+
     /// Returns the records that keep producer IDs below `bound` from committing in the topics that
     /// the restore of `broker` may have affected. Every transaction uses [`TRANSACTION_STATE`], so
     /// that stands for all topics.

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use environment::Disk as _;
 use environment_sim::{Crash, DiskFault, DiskOperation};
-use scenarios::{Fixture, Layout, TOPIC_RESOURCE, broker_id};
+use scenarios::{Fixture, Layout, TOPIC_RESOURCE, broker_id, produce_request};
 
 use crate::corrupt_leader::{
     SMALL_SEGMENTS, count_files, fail_writes, leave_no_spare_space, raise_start_by_loss, stall_copy,
@@ -217,7 +217,8 @@ fn only_replica_does_not_lead_before_its_previous_log_is_restored() {
         times: u32::MAX,
     });
     start_and_settle(fixture, FOLLOWER);
-    assert!(fixture.disk(FOLLOWER).exists(&incomplete_copy_marker()));
+    let request = produce_request(TOPIC, 0, fixture.batch(Some(b"b"), Some(b"1")));
+    assert_ne!(fixture.produce_to(FOLLOWER, &request).error_code, 0);
     fixture.disk(FOLLOWER).clear_faults();
     kill_and_settle(fixture, FOLLOWER);
     start_and_settle(fixture, FOLLOWER);

@@ -21,7 +21,8 @@ fn start(replicas: &[i32]) -> Fixture {
 }
 
 fn accept_loss(fixture: &mut Fixture) {
-    let change = [("highwater.gaps.accepted", Some("1"))];
+    let time = fixture.cluster.simulation.wall().0.to_string();
+    let change = [("highwater.gaps.accepted", Some(time.as_str()))];
     fixture.alter_configs_through(1, (BROKER_RESOURCE, ""), &change);
     fixture.run_for_secs(60);
 }
@@ -162,6 +163,36 @@ fn follower_that_ends_inside_the_range_sets_its_log_aside() {
     accept_loss(fixture);
     assert_replicas_serve(fixture, &["a", "b", "c", "d", "y", "z"]);
     assert!(has_set_aside(fixture, FOLLOWER, "e"));
+}
+
+#[test]
+fn intact_replica_that_ends_between_two_ranges_supplies_the_first() {
+    let fixture = &mut start(&[1, 3]);
+    fixture.stop_node(FOLLOWER);
+    for key in ["x", "y", "z"] {
+        put(fixture, key, Some("1"));
+    }
+    fixture.run_for_secs(10);
+    fixture.stop_node(FIRST);
+    for base in [1, 6] {
+        remove_segment(fixture, FIRST, base);
+    }
+    start_and_settle(fixture, FIRST);
+    start_and_settle(fixture, FOLLOWER);
+    accept_loss(fixture);
+    assert_replicas_serve(fixture, &[&KEYS[..], &["x", "z"]].concat());
+}
+
+#[test]
+fn removed_log_is_kept_after_an_accepted_loss() {
+    let fixture = &mut start(&[1, 3]);
+    remove_segment(fixture, FIRST, 1);
+    fixture.reassign(TOPIC, &[1]);
+    fixture.run_for_secs(30);
+    accept_loss(fixture);
+    fixture.run_for_secs(120);
+    assert_replicas_serve(fixture, &WITHOUT_SECOND);
+    assert_eq!(stray_keys(fixture, FOLLOWER), KEYS);
 }
 
 #[test]

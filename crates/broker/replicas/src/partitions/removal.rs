@@ -21,7 +21,7 @@ use partition_log::{Disposal, LogError, PartitionLog, PendingRemoval, SizeDiffer
 use protocol::ErrorCode;
 use protocol::messages::broker_heartbeat::RemovedLogsTopic;
 use protocol::messages::offset_for_leader_epoch::EpochEndOffset;
-use types::{BrokerId, Instant, LeaderEpoch, Now, Offset, TopicId};
+use types::{BrokerId, Instant, LeaderEpoch, Now, Offset, Timestamp, TopicId};
 
 use super::size_comparison::leader_sizes;
 use crate::disks::checkpoints::on_checkpoint_error;
@@ -58,6 +58,7 @@ struct RemovedLog {
     directory: usize,
     key: PartitionKey,
     removal: PendingRemoval,
+    removed_at: Timestamp,
     /// What becomes of the log after the confirmation.
     disposal: Disposal,
     /// [`Instant::NEVER`] while a request is in flight.
@@ -80,6 +81,7 @@ impl RemovedLogs {
             directory,
             key: (topic, stray.name.partition),
             removal,
+            removed_at: stray.since.unwrap_or_default(),
             disposal,
             next_attempt: Instant(0),
             first_attempt: Instant::NEVER,
@@ -245,8 +247,11 @@ impl Replicas {
             end,
             committed,
             is_pinned,
+            was_compacted,
             ..
         } = log.removal;
+        // The leader's log may be intact only because it now skips records of this one.
+        let may_be_skipped = was_compacted && image.loss_accepted_at() >= Some(log.removed_at);
         let reaches = |it: EpochEnd| {
             let is_same_history = [it.epoch.0, end.epoch.0].contains(&leader.leader_epoch);
             // Without an epoch, no record is required, or the records predate leader epochs.
@@ -255,7 +260,7 @@ impl Replicas {
         // A leader that lacks even the first record has probably started with an empty log.
         let has_any_record =
             committed.epoch != LeaderEpoch::NONE || leader.end_offset > committed.end_offset.0;
-        if is_pinned {
+        if is_pinned || may_be_skipped {
             return Disposal::Keep;
         } else if reaches(end) {
             return log.disposal;

@@ -44,6 +44,7 @@ struct History {
     /// The records up to this number may be set aside.
     at_risk_until: Option<u8>,
     months_passed: i64,
+    has_accepted_loss: bool,
 }
 
 impl History {
@@ -76,6 +77,7 @@ impl History {
             acknowledged: vec![0],
             at_risk_until: None,
             months_passed: 0,
+            has_accepted_loss: false,
         }
     }
 
@@ -316,7 +318,9 @@ impl History {
         };
         if (fixture.poll(Duration::from_secs(1), TIMEOUT, is_repaired)).is_none() {
             println!("accepting the loss");
-            fixture.set_cluster_default("highwater.gaps.accepted", &self.next_number.to_string());
+            let time = fixture.cluster.simulation.wall().0.to_string();
+            fixture.set_cluster_default("highwater.gaps.accepted", &time);
+            self.has_accepted_loss = true;
         }
     }
 

@@ -2,7 +2,8 @@
 //!
 //! This applies to the topics whose records cannot be deleted up to the end of the range. Each
 //! other replica is first asked for the range once more. The acceptance ends if one does not
-//! respond, or has the range and can take over the leadership.
+//! respond, or has the range and can take over the leadership. The last range comes first, because
+//! an intact replica that ends before it can then catch up, and supply all earlier ones.
 
 use std::ops::Range;
 use std::sync::Arc;
@@ -79,7 +80,7 @@ impl Replicas {
         self.repair_now(cx);
     }
 
-    /// Starts to skip the first corrupt range if its loss is accepted. Returns whether it has.
+    /// Starts to skip the last corrupt range if its loss is accepted. Returns whether it has.
     pub(super) fn check_accepted_loss(
         &self,
         cx: &mut Context<'_>,
@@ -87,18 +88,18 @@ impl Replicas {
         registration: &PartitionRegistration,
     ) -> bool {
         let key = (hosted.topic_id, hosted.name.partition);
-        let first = {
+        let last = {
             let state = hosted.lock();
-            let first = state.log.confirmed_corrupt_ranges().next();
-            first.filter(|_| state.can_skip_corruption())
+            let last = state.log.confirmed_corrupt_ranges().last();
+            last.filter(|_| state.can_skip_corruption())
         };
         let mut repairs = locked(&self.repairs.state);
         let Some(repair) = repairs.get_mut(&key).filter(|it| it.accepts_corruption) else {
             return false;
         };
-        (repair.accepts_corruption, repair.in_flight) = (first.is_some(), first.is_some());
+        (repair.accepts_corruption, repair.in_flight) = (last.is_some(), last.is_some());
         drop(repairs);
-        let Some(offsets) = first else {
+        let Some(offsets) = last else {
             return false;
         };
         let others = registration.replicas.iter().copied();
