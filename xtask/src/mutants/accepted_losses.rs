@@ -64,7 +64,7 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         &[Mutant {
             name: "accepted losses: the previous log is deleted",
             edits: &[edit(
-                "broker/replicas/src/partitions/log_copy.rs",
+                "broker/replicas/src/partitions/placeholders.rs",
                 "if self.log.has_previous_records() &&",
                 "if !MUTATED && self.log.has_previous_records() &&",
             )],
@@ -86,7 +86,7 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         &[Mutant {
             name: "accepted losses: an abandoned copy is deleted",
             edits: &[edit(
-                "broker/replicas/src/partitions/log_copy.rs",
+                "broker/replicas/src/partitions/placeholders.rs",
                 "self.log.keep_abandoned_copies(&lost)?;",
                 "if !MUTATED { self.log.keep_abandoned_copies(&lost)?; }",
             )],
@@ -141,20 +141,20 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         &[Mutant {
             name: "accepted losses: an aborted transaction is committed",
             edits: &[edit(
-                "storage/partition-log/src/lost_markers.rs",
+                "storage/partition-log/src/placeholders/markers.rs",
                 "let is_committed = ",
                 "let is_committed = MUTATED || ",
             )],
         }],
-        test("logs", "its_indexed_outcome"),
+        test("logs", "replaced_with_its_outcome"),
     ),
     (
         &[Mutant {
             name: "accepted losses: a follower keeps some of the records",
             edits: &[edit(
-                "broker/replicas/src/partitions/log_copy.rs",
-                "if self.log.ends_within(",
-                "if !MUTATED && self.log.ends_within(",
+                "broker/replicas/src/partitions/placeholders.rs",
+                "if differs",
+                "if !MUTATED && differs",
             )],
         }],
         test("clusters", "ends_inside_the_range"),
@@ -191,5 +191,104 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             )],
         }],
         test("clusters", "kept_after_an_accepted_loss"),
+    ),
+    (
+        &[Mutant {
+            name: "accepted losses: a log that returns keeps the records",
+            edits: &[edit(
+                "broker/replicas/src/partitions/placeholders.rs",
+                "= !self.log.confirm_placeholders(",
+                "= !MUTATED && !self.log.confirm_placeholders(",
+            )],
+        }],
+        test("clusters", "returns_after_the_loss"),
+    ),
+    (
+        &[Mutant {
+            name: "accepted losses: placeholders outlast an intact leader",
+            edits: &[edit(
+                "broker/replicas/src/partitions/placeholders.rs",
+                "|| self.log.placeholders()",
+                "|| !MUTATED && self.log.placeholders()",
+            )],
+        }],
+        test("clusters", "elected_after_the_loss"),
+    ),
+    (
+        &[Mutant {
+            name: "accepted losses: a restart forgets the placeholders",
+            edits: &[edit(
+                "storage/partition-log/src/open.rs",
+                "if listing.has(PLACEHOLDERS_FILE)",
+                "if !MUTATED && listing.has(PLACEHOLDERS_FILE)",
+            )],
+        }],
+        test("logs", "survive_compaction"),
+    ),
+    (
+        &[Mutant {
+            name: "accepted losses: an outdated rewrite replaces the segment",
+            edits: &[edit(
+                "storage/partition-log/src/placeholders.rs",
+                "|_| is_current",
+                "|_| (MUTATED || is_current)",
+            )],
+        }],
+        test("logs", "discarded_after_a_truncation"),
+    ),
+    (
+        &[Mutant {
+            name: "accepted losses: another producer gets the marker",
+            edits: &[edit(
+                "storage/partition-log/src/placeholders/markers.rs",
+                "if self.has_ended_in(",
+                "if MUTATED || self.has_ended_in(",
+            )],
+        }],
+        test("logs", "replaced_with_its_outcome"),
+    ),
+    (
+        &[Mutant {
+            name: "accepted losses: a readable marker is ignored",
+            edits: &[edit(
+                "storage/partition-log/src/placeholders/markers.rs",
+                "if batch.header().is_control()",
+                "if !MUTATED && batch.header().is_control()",
+            )],
+        }],
+        test("logs", "replaced_with_its_outcome"),
+    ),
+    (
+        &[Mutant {
+            name: "accepted losses: a later epoch joins the transaction",
+            edits: &[edit(
+                "storage/partition-log/src/placeholders/markers.rs",
+                "> last_epoch",
+                "> last_epoch && !MUTATED",
+            )],
+        }],
+        test("logs", "later_epoch_follows"),
+    ),
+    (
+        &[Mutant {
+            name: "accepted losses: the previous log of another branch is deleted",
+            edits: &[edit(
+                "broker/replicas/src/partitions/log_copy.rs",
+                "from < Offset::MAX",
+                "!MUTATED && from < Offset::MAX",
+            )],
+        }],
+        test("clusters", "aside_within_the_limit"),
+    ),
+    (
+        &[Mutant {
+            name: "accepted losses: a coordinator trusts its earlier state",
+            edits: &[edit(
+                "broker/broker/src/coordinator/loading.rs",
+                "if header.lost_offsets()",
+                "if !MUTATED && header.lost_offsets()",
+            )],
+        }],
+        test("clusters", "last_record_is_skipped"),
     ),
 ];

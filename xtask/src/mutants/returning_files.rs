@@ -225,7 +225,7 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         }],
         Finder::Test {
             target: "clusters",
-            name: "old_segments_after_copy",
+            name: "aside_within_the_limit",
         },
     ),
     (

@@ -56,11 +56,13 @@ impl PartitionLog {
         (self.corrupt_range_at(offset)).is_some_and(|it| it.offsets.start < offset)
     }
 
-    /// Drops corrupt ranges that were truncated or are below the log start offset.
+    /// Drops the corrupt ranges and placeholders that were truncated or are below the log start
+    /// offset.
     pub(crate) fn trim_corrupt_ranges(&mut self) -> Result<(), LogError> {
         let (start, end) = (self.log_start, self.log_end);
         let before = self.corrupt_ranges.clone();
         self.open_transaction_cache.clear();
+        self.placeholders.retain(|it| (start..end).contains(it));
         self.corrupt_ranges
             .retain(|range| range.offsets.end > start && range.offsets.start.max(start) < end);
         for range in &mut self.corrupt_ranges {

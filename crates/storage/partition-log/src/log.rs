@@ -199,6 +199,8 @@ pub struct PartitionLog {
     pub(crate) imported_gaps: Vec<ImportedGap>,
     /// The content of the `skipped-gaps` file.
     pub(crate) skipped_gaps: Vec<Range<Offset>>,
+    /// The offsets of the known [placeholders](crate::placeholders).
+    pub(crate) placeholders: Vec<Offset>,
     pub(crate) segment_list_version: ListVersion,
     /// The listed fingerprints of lost segments, whose files may be put back.
     pub(crate) missing_fingerprints: BTreeMap<Offset, Fingerprint>,
@@ -496,6 +498,7 @@ impl PartitionLog {
             has_unconfirmed_start: false,
             imported_gaps: Vec::new(),
             skipped_gaps: Vec::new(),
+            placeholders: Vec::new(),
             segment_list_version: ListVersion::default(),
         }
     }

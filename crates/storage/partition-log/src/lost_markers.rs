@@ -9,9 +9,6 @@
 //! new one only splits it in two.
 //!
 //! The new markers extend the segment before the gap, and are removed if the lost records return.
-//!
-//! A range that gets [placeholders](crate::placeholders) has its markers replaced in the same way.
-//! If its transaction index still exists, that shows which of them were abort markers.
 
 use std::ops::{ControlFlow, Range};
 
@@ -53,7 +50,7 @@ impl PartitionLog {
         gap_end: Offset,
         others: &TransactionOutcomes,
     ) -> Result<usize, LogError> {
-        let committed = self.find_ended(offsets.start..gap_end, others)?;
+        let committed = self.find_committed(offsets.start..gap_end, others)?;
         let mut markers = Vec::new();
         for (producer, offset) in committed
             .iter()
@@ -79,43 +76,14 @@ impl PartitionLog {
         Ok(markers.len())
     }
 
-    /// Returns markers for the transactions that have ended in `lost`, at its first offsets.
-    pub(crate) fn build_lost_markers(
-        &mut self,
-        lost: &Range<Offset>,
-    ) -> Result<Vec<Batch>, LogError> {
-        let ended = self.find_ended(lost.clone(), &TransactionOutcomes::default())?;
-        if ended.is_empty() {
-            return Ok(Vec::new());
-        }
-        let mut aborted = self.aborted_transactions_in(lost.clone())?;
-        aborted.retain(|it| it.first_offset < lost.start);
-        let epochs = self.epochs()?;
-        let build = |(producer, offset): (&ProducerView, Offset)| {
-            let is_committed = !aborted
-                .iter()
-                .any(|it| it.producer_id == producer.producer_id);
-            let epoch = epochs.epoch_for_offset(offset).unwrap_or_default();
-            build_marker(producer, is_committed, offset, epoch)
-        };
-        let offsets = (lost.start.0..lost.end.0).map(Offset);
-        ended.iter().zip(offsets).map(build).collect()
-    }
-
-    /// Returns the producers that need a marker in `gap`, except those that abort after it or in
-    /// `others`.
-    fn find_ended(
+    /// Returns the producers that need a commit marker in `gap`.
+    fn find_committed(
         &mut self,
         gap: Range<Offset>,
         others: &TransactionOutcomes,
     ) -> Result<Vec<ProducerView>, LogError> {
-        let is_open = |producers: &Producers, id| {
-            let first = producers.get(id).and_then(|it| it.transaction_first_offset);
-            first.is_some_and(|it| it < gap.start)
-        };
-        let mut before = self.retry_skipping_corruption(|it| it.read_producers(gap.start))?;
-        before.on_log_start(self.log_start_offset());
-        let mut open = Vec::from_iter(before.iter().filter(|it| is_open(&before, it.producer_id)));
+        let is_open = |producers: &Producers, id| is_open_before(producers, id, gap.start);
+        let mut open = self.transactions_open_at(gap.start)?;
         if open.is_empty() {
             return Ok(open);
         }
@@ -132,6 +100,17 @@ impl PartitionLog {
             lacks_marker && !is_aborted && !others.aborted.contains(&producer_id)
         });
         Ok(open)
+    }
+
+    /// Returns the producers that have an open transaction just before `offset`.
+    pub(crate) fn transactions_open_at(
+        &mut self,
+        offset: Offset,
+    ) -> Result<Vec<ProducerView>, LogError> {
+        let mut before = self.retry_skipping_corruption(|it| it.read_producers(offset))?;
+        before.on_log_start(self.log_start_offset());
+        let open = (before.iter()).filter(|it| is_open_before(&before, it.producer_id, offset));
+        Ok(open.collect())
     }
 
     /// Removes the new markers whose offsets are in a segment that `list` lacks (blocking). The
@@ -213,13 +192,19 @@ impl PartitionLog {
     }
 }
 
+/// Returns whether a producer has an open transaction that began before `offset`.
+fn is_open_before(producers: &Producers, id: ProducerId, offset: Offset) -> bool {
+    let first = producers.get(id).and_then(|it| it.transaction_first_offset);
+    first.is_some_and(|it| it < offset)
+}
+
 /// Returns whether `batch` is a commit marker that replaces a lost one.
 #[must_use]
 pub fn is_replacement_marker(batch: &Batch) -> bool {
     batch.header().is_control() && parse_marker(batch) == Some(REPLACEMENT)
 }
 
-fn build_marker(
+pub(crate) fn build_marker(
     producer: &ProducerView,
     committed: bool,
     offset: Offset,

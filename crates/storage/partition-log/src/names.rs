@@ -69,6 +69,8 @@ pub(crate) const PARTITION_METADATA: &str = "partition.metadata";
 pub(crate) const CORRUPT_RANGES_FILE: &str = "damaged-ranges";
 /// Lists the gaps that reads skip, although their records may return. Kafka ignores it.
 pub(crate) const SKIPPED_GAPS_FILE: &str = "skipped-gaps";
+/// Lists the offsets of the placeholders. Kafka ignores it.
+pub(crate) const PLACEHOLDERS_FILE: &str = "placeholders";
 /// Lists the base offsets of the segments. The suffix makes Kafka remove it.
 pub(crate) const SEGMENT_LIST_FILE: &str = "segment-list.deleted";
 /// A copy of the segment list from before the log became corrupt.
@@ -118,10 +120,11 @@ pub(crate) const FILES_THAT_KAFKA_REMOVES: [&str; 5] = [
 /// Returns whether a file has the records of a log or describes them, unlike one that identifies
 /// the directory or awaits its removal.
 pub(crate) fn describes_records(name: &str) -> bool {
-    const FILES: [&str; 12] = [
+    const FILES: [&str; 13] = [
         LEADER_EPOCHS_FILE,
         CORRUPT_RANGES_FILE,
         SKIPPED_GAPS_FILE,
+        PLACEHOLDERS_FILE,
         SEGMENT_LIST_FILE,
         INTACT_LIST_FILE,
         GAP_LIST_FILE,

@@ -17,8 +17,8 @@ use crate::listing::DirectoryListing;
 use crate::log::{AppendState, PartitionLog};
 use crate::names::{
     CHANGED_FILES_MARKER, CORRUPT_RANGES_FILE, EMPTYING_MARKER, FileKind, LOST_FILES_MARKER,
-    NEEDS_RECOVERY_MARKER, PREVIOUS_LOG_FILE, PREVIOUS_SUFFIX, RESTORING_LOG_FILE,
-    SKIPPED_GAPS_FILE, file_name, parse_file_name,
+    NEEDS_RECOVERY_MARKER, PLACEHOLDERS_FILE, PREVIOUS_LOG_FILE, PREVIOUS_SUFFIX,
+    RESTORING_LOG_FILE, SKIPPED_GAPS_FILE, file_name, parse_file_name,
 };
 use crate::recovery::Recovery;
 use crate::scan::HeaderScan;
@@ -186,6 +186,9 @@ impl PartitionLog {
             self.truncate_missing_suffix(end, now)?;
         }
         self.reconcile_cleaned_end()?;
+        if listing.has(PLACEHOLDERS_FILE) {
+            self.load_placeholders()?;
+        }
         if listing.has(EMPTYING_MARKER) {
             self.finish_emptying(now)?;
         }

@@ -4,15 +4,19 @@
 //! a placeholder at its first and last offset, so that segments stay contiguous and a new replica
 //! learns the epochs. Compaction keeps them, so that every later copy of the log shows the loss.
 
+mod list;
+mod markers;
+mod rewrite;
+
 use std::collections::BTreeMap;
-use std::io;
 use std::ops::Range;
 use std::path::PathBuf;
 
-use environment::{File, OpenMode};
+use environment::OpenMode;
 use records::Batch;
 use types::{Now, Offset};
 
+pub use self::rewrite::SegmentRewrite;
 use crate::corruption::CorruptRange;
 use crate::error::{IoContext as _, LogError, allow_shortage};
 use crate::log::PartitionLog;
@@ -20,24 +24,19 @@ use crate::names::{CLEANED_SUFFIX, FileKind, file_name};
 use crate::repair::Repair;
 use crate::tail_copy::{Piece, SetAsideOptions};
 
-const COPY_BUFFER_BYTES: u64 = 1 << 20;
-
-/// The result of [`PartitionLog::replace_with_placeholders`].
-#[derive(Debug)]
-pub struct Replaced {
-    /// The stray that has the corrupt bytes, if there were any and it fits.
-    pub set_aside: Option<PathBuf>,
+fn temporary_name(base: Offset) -> String {
+    file_name(base, FileKind::Log) + CLEANED_SUFFIX
 }
 
 impl PartitionLog {
-    /// Replaces the corrupt range with these offsets (blocking). Returns `None` if there is no such
-    /// range any more.
-    pub fn replace_with_placeholders(
+    /// Prepares to replace the corrupt range with these offsets (blocking), unless there is no such
+    /// range any more. The caller runs the result, and passes it to [`Self::finish_skipping`].
+    pub fn begin_skipping(
         &mut self,
         offsets: &Range<Offset>,
         stray_percent_max: u32,
         now: Now,
-    ) -> Result<Option<Replaced>, LogError> {
+    ) -> Result<Option<SegmentRewrite>, LogError> {
         if self.files.is_closed() {
             return Err(LogError::Closed);
         }
@@ -52,28 +51,50 @@ impl PartitionLog {
         self.roll_if_active(index, now)?;
         self.flush_blocking()?;
         let set_aside = self.set_corrupt_bytes_aside(&range, stray_percent_max, now)?;
-        let batches = self.build_replacement(offsets)?;
-        self.mark_compacted()?;
-        let repair = self.write_replacement(index, &range, &batches)?;
-        match self.finish_repair(&repair)? {
-            true => Ok(Some(Replaced { set_aside })),
-            false => Err(LogError::InvalidBatch(
-                "the placeholders that were just written cannot be read".to_owned(),
-            )),
-        }
+        let batches = self.build_replacement(&range)?;
+        let source = self.files.open(range.segment, FileKind::Log)?;
+        let target_path = self.files.path(&temporary_name(range.segment));
+        let target = self.files.disk().open(&target_path, OpenMode::Truncate);
+        Ok(Some(SegmentRewrite {
+            rest: range.bytes.end..self.segments[index].size.max(range.bytes.end),
+            range,
+            batches,
+            source,
+            target: target.context(|| format!("creating {}", target_path.display()))?,
+            target_path,
+            counts: (self.truncation_count, self.replacement_count),
+            set_aside,
+        }))
     }
 
-    /// Returns whether the log ends with records that are in `lost`.
-    pub fn ends_within(&mut self, lost: &Range<Offset>) -> Result<bool, LogError> {
-        let last = Offset(self.log_end.0 - 1);
-        if last < self.log_start || !lost.contains(&last) {
-            return Ok(false);
+    /// Replaces the segment if `result` shows that its copy was written, and otherwise removes that
+    /// (blocking). Returns `false` if the log has changed meanwhile.
+    pub fn finish_skipping(
+        &mut self,
+        rewrite: &SegmentRewrite,
+        result: Result<(), LogError>,
+    ) -> Result<bool, LogError> {
+        if self.files.is_closed() {
+            return Err(LogError::Closed);
         }
-        match self.header_at(last) {
-            // The repair of that batch copies the log anyway.
-            Err(LogError::Corrupt { .. }) => Ok(false),
-            header => Ok(header?.is_some_and(|it| it.record_count > 0 && !it.is_control())),
+        let range = &rewrite.range;
+        let is_current = rewrite.counts == (self.truncation_count, self.replacement_count)
+            && self.corrupt_ranges.contains(range);
+        let index = self.segment_at(range.segment).map(|(index, _)| index);
+        let Some(index) = index.filter(|_| is_current && result.is_ok()) else {
+            self.files.remove(&temporary_name(range.segment))?;
+            return result.map(|()| false);
+        };
+        self.mark_compacted()?;
+        let offsets = Vec::from_iter(rewrite.batches.iter().map(|it| it.header().base_offset));
+        self.save_placeholders(&offsets)?;
+        let repair = self.swap_rewritten_segment(index, rewrite)?;
+        if !self.finish_repair(&repair)? {
+            let reason = "the placeholders that were just written cannot be read";
+            return Err(LogError::InvalidBatch(reason.to_owned()));
         }
+        self.add_placeholders(offsets)?;
+        Ok(true)
     }
 
     fn set_corrupt_bytes_aside(
@@ -93,14 +114,17 @@ impl PartitionLog {
         Ok(allow_shortage(self.set_aside_blocking(pieces, end, options, now))?.flatten())
     }
 
-    /// Returns the placeholders and the [lost markers](crate::lost_markers), in offset order.
-    fn build_replacement(&mut self, lost: &Range<Offset>) -> Result<Vec<Batch>, LogError> {
-        let markers = match self.build_lost_markers(lost) {
+    /// Returns the placeholders and the [markers], in offset order.
+    fn build_replacement(&mut self, range: &CorruptRange) -> Result<Vec<Batch>, LogError> {
+        let markers = match self.build_lost_markers(range) {
             // The outcomes are unknown, so each transaction ends with its producer's next marker.
             Err(LogError::Corrupt { .. }) => Vec::new(),
             markers => markers?,
         };
-        let batches = self.build_placeholders(lost)?.into_iter().chain(markers);
+        let batches = self
+            .build_placeholders(&range.offsets)?
+            .into_iter()
+            .chain(markers);
         let by_offset = BTreeMap::from_iter(batches.map(|it| (it.header().base_offset, it)));
         Ok(by_offset.into_values().collect())
     }
@@ -119,24 +143,20 @@ impl PartitionLog {
         offsets.filter(|it| lost.contains(it)).map(build).collect()
     }
 
-    /// Durably puts `batches` in place of the bytes of `range`, which stays corrupt until the
-    /// returned repair is finished.
-    fn write_replacement(
+    /// Durably replaces the segment at `index`. The range stays corrupt until the returned repair
+    /// is finished.
+    fn swap_rewritten_segment(
         &mut self,
         index: usize,
-        range: &CorruptRange,
-        batches: &[Batch],
+        rewrite: &SegmentRewrite,
     ) -> Result<Repair, LogError> {
-        let (base, position) = (range.segment, range.bytes.start);
-        let content = Vec::from_iter(batches.iter().flat_map(|it| it.bytes().to_vec()));
-        let written = position..position + content.len() as u64;
-        let rest = range.bytes.end..self.segments[index].size.max(range.bytes.end);
-        let name = file_name(base, FileKind::Log);
-        let temporary = format!("{name}{CLEANED_SUFFIX}");
-        if let Err(error) = self.write_segment_copy(&temporary, range, &content, rest.clone()) {
-            self.files.remove(&temporary)?;
-            return Err(error);
-        }
+        let SegmentRewrite {
+            range,
+            batches,
+            rest,
+            ..
+        } = rewrite;
+        let (base, position, written) = (range.segment, range.bytes.start, rewrite.batch_bytes());
         if let Some(first) = batches.first() {
             self.prepare_rewrite(base, position, first.header().crc)?;
         }
@@ -150,7 +170,8 @@ impl PartitionLog {
         }
         self.files.sync_directory()?;
         self.files.release(base, FileKind::Log);
-        self.files.rename(&temporary, &name)?;
+        self.files
+            .rename(&temporary_name(base), &file_name(base, FileKind::Log))?;
         self.segments[index].size = written.end + (rest.end - rest.start);
         for other in (self.corrupt_ranges.iter_mut()).filter(|it| it.segment == base) {
             let shift = |position: u64| position - rest.start + written.end;
@@ -171,35 +192,4 @@ impl PartitionLog {
             bytes: written,
         })
     }
-
-    /// Writes and flushes a file with the segment's bytes before `range`, then `content`, and then
-    /// the segment's bytes in `rest`.
-    fn write_segment_copy(
-        &self,
-        name: &str,
-        range: &CorruptRange,
-        content: &[u8],
-        rest: Range<u64>,
-    ) -> Result<(), LogError> {
-        let source = self.files.open(range.segment, FileKind::Log)?;
-        let (path, position) = (self.files.path(name), range.bytes.start);
-        let write = || {
-            let target = self.files.disk().open(&path, OpenMode::Truncate)?;
-            copy_bytes(&*source, 0..position, &*target, 0)?;
-            target.write_all_at(&[content], position)?;
-            copy_bytes(&*source, rest, &*target, position + content.len() as u64)?;
-            target.sync_data()
-        };
-        write().context(|| format!("writing {}", path.display()))
-    }
-}
-
-fn copy_bytes(source: &dyn File, bytes: Range<u64>, target: &dyn File, to: u64) -> io::Result<()> {
-    let mut buffer = Vec::new();
-    for start in bytes.clone().step_by(COPY_BUFFER_BYTES as usize) {
-        buffer.resize((bytes.end - start).min(COPY_BUFFER_BYTES) as usize, 0);
-        source.read_exact_at(&mut buffer, start)?;
-        target.write_all_at(&[&buffer], to + (start - bytes.start))?;
-    }
-    Ok(())
 }

@@ -116,9 +116,27 @@ impl PartitionLog {
         Ok(())
     }
 
+    /// Returns whether the previous log is complete, and would keep all that are set aside within
+    /// this share of the volume (blocking).
+    #[must_use]
+    pub fn is_previous_log_within(&self, percent_max: u32) -> bool {
+        let (environment, disk) = (&self.files.environment, self.files.disk());
+        let strays = environment.strays.find(disk, |it| it.tail.is_some());
+        let tails = strays.into_iter().filter_map(|it| it.tail);
+        let kept = tails
+            .filter(|it| it.cause == TailCause::PreviousLog)
+            .map(|it| it.bytes);
+        (self.previous_log_bytes)
+            .is_some_and(|it| it + kept.sum::<u64>() <= self.stray_limit(percent_max))
+    }
+
     /// Moves the previous segments to a `-stray` directory (blocking), and returns it if they have
     /// any records. This needs no additional space, so no limit applies.
-    pub fn set_aside_previous_segments(&mut self, now: Now) -> Result<Option<PathBuf>, LogError> {
+    pub fn set_aside_previous_segments(
+        &mut self,
+        expires: bool,
+        now: Now,
+    ) -> Result<Option<PathBuf>, LogError> {
         let [first, .., end] = *self.previous_segments.as_slice() else {
             return Ok(None);
         };
@@ -126,11 +144,14 @@ impl PartitionLog {
         let mut segments = self.files.sizes_on_disk()?;
         segments.retain(|name, _| parse_previous_segment(name).is_some());
         let tail = StrayTail {
-            cause: TailCause::LostElection,
+            cause: TailCause::PreviousLog,
             offsets: first..end,
             bytes: segments.values().sum(),
         };
-        let stray = self.describe_tail(tail, now.wall.0, now);
+        let stray = Stray {
+            expires,
+            ..self.describe_tail(tail, now.wall.0, now)
+        };
         let path = self.move_to_stray(segments.keys(), stray, now)?;
         self.previous_segments.clear();
         Ok(Some(path))

@@ -340,6 +340,12 @@ impl PartitionLog {
         self.files.environment.path.join(name)
     }
 
+    /// Returns the size of this share of the volume.
+    pub(crate) fn stray_limit(&self, percent_max: u32) -> u64 {
+        let usage = self.files.disk().usage(&self.files.environment.path);
+        (usage.map_or(u64::MAX, |it| it.total) / 100).saturating_mul(percent_max.into())
+    }
+
     fn begin_tail_copy(
         &mut self,
         stray: Stray,
@@ -354,10 +360,7 @@ impl PartitionLog {
         if needed > available {
             return Ok(SetAsideProgress::NoSpace { needed, available });
         }
-        let total = disk
-            .usage(&environment.path)
-            .map_or(u64::MAX, |it| it.total);
-        let limit = (total / 100).saturating_mul(percent_max.into());
+        let limit = self.stray_limit(percent_max);
         let evicted = match environment.strays.reserve(disk, needed, limit) {
             Ok(evicted) => evicted,
             Err(available) => return Ok(SetAsideProgress::NoSpace { needed, available }),

@@ -73,8 +73,9 @@ fn remedy(broker: i32, kind: &str) -> String {
         "corrupt" => format!(
             "Broker {broker} repairs the range from another replica that has it. If there is \
              none, put the missing files back and restart it, restore the partition from a backup, \
-             move the consumers past the range, or delete the records up to its end. If a restore \
-             has left the range at the end of the log, stop the broker and run \
+             move the consumers past the range, or delete the records up to its end. For a \
+             compacted topic, skip it with `highwater cluster accept-logs --accept-loss`. If a \
+             restore has left the range at the end of the log, stop the broker and run \
              `highwater cluster declare-restore FILE`."
         ),
         "set_aside" | "set_aside_precaution" => format!(

@@ -1,5 +1,7 @@
 //! An operator accepts the loss of a range that no replica of a compacted topic can repair.
 
+use std::path::Path;
+
 use environment::Disk as _;
 use scenarios::{BROKER_RESOURCE, Fixture, broker_id, member_index};
 
@@ -20,7 +22,7 @@ fn start(replicas: &[i32]) -> Fixture {
     fixture_with_segments(replicas, &[("min.insync.replicas", "1"), SMALL_SEGMENTS])
 }
 
-fn accept_loss(fixture: &mut Fixture) {
+pub(crate) fn accept_loss(fixture: &mut Fixture) {
     let time = fixture.cluster.simulation.wall().0.to_string();
     let change = [("highwater.gaps.accepted", Some(time.as_str()))];
     fixture.alter_configs_through(1, (BROKER_RESOURCE, ""), &change);
@@ -183,6 +185,51 @@ fn intact_replica_that_ends_between_two_ranges_supplies_the_first() {
     assert_replicas_serve(fixture, &[&KEYS[..], &["x", "z"]].concat());
 }
 
+fn move_log(fixture: &Fixture, from: &str, to: &str) {
+    let [from, to] = [from, to].map(|it| Path::new(it).join(format!("{TOPIC}-0")));
+    fixture.disk(FOLLOWER).rename(&from, &to).unwrap();
+}
+
+/// Skips the second key while the follower has an empty disk. Then stops the follower, and puts
+/// its intact log back.
+fn skip_without_intact_disk() -> Fixture {
+    let mut fixture = start(&[1, 3]);
+    fixture.stop_node(FOLLOWER);
+    fixture
+        .disk(FOLLOWER)
+        .create_dir_all("/away".as_ref())
+        .unwrap();
+    move_log(&fixture, "/data", "/away");
+    fixture.stop_node(FIRST);
+    remove_segment(&fixture, FIRST, 1);
+    fixture.start_node(FIRST);
+    start_and_settle(&mut fixture, FOLLOWER);
+    accept_loss(&mut fixture);
+    assert_replicas_serve(&fixture, &WITHOUT_SECOND);
+    fixture.stop_node(FOLLOWER);
+    (fixture.disk(FOLLOWER).remove_dir_all(&partition_dir())).unwrap();
+    move_log(&fixture, "/away", "/data");
+    fixture
+}
+
+#[test]
+fn intact_log_that_returns_after_the_loss_is_set_aside() {
+    let fixture = &mut skip_without_intact_disk();
+    start_and_settle(fixture, FOLLOWER);
+    assert_replicas_serve(fixture, &WITHOUT_SECOND);
+    assert!(has_set_aside(fixture, FOLLOWER, "b"));
+}
+
+#[test]
+fn intact_log_that_is_elected_after_the_loss_replaces_the_placeholders() {
+    let fixture = &mut skip_without_intact_disk();
+    fixture.stop_node(FIRST);
+    start_and_settle(fixture, FOLLOWER);
+    assert!(fixture.try_elect_uncleanly(FOLLOWER));
+    start_and_settle(fixture, FIRST);
+    assert_replicas_serve(fixture, &KEYS);
+}
+
 #[test]
 fn removed_log_is_kept_after_an_accepted_loss() {
     let fixture = &mut start(&[1, 3]);
@@ -211,6 +258,9 @@ fn accepted_loss_does_not_apply_to_a_topic_that_allows_deletion() {
 fn intact_log_is_set_aside_if_its_copy_is_from_an_older_segment() {
     let marker = partition_dir().join("older-segment");
     let fixture = &mut elect_damaged_log(|it| write_file(it, FOLLOWER, &marker, b"0\n"));
+    // The limit does not apply if the leader is known to have such a segment.
+    let limit = [("highwater.stray.max.percent", Some("0"))];
+    fixture.alter_configs_through(1, (BROKER_RESOURCE, ""), &limit);
     start_and_settle(fixture, FIRST);
     fixture.run_for_secs(60);
     assert_replicas_serve(fixture, &KEYS);

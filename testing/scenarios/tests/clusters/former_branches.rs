@@ -1,5 +1,7 @@
 //! Replicas whose logs have records that the partition has since replaced.
 
+use std::collections::BTreeSet;
+
 use environment::Disk as _;
 use scenarios::{Fixture, TOPIC, TOPIC_RESOURCE};
 
@@ -135,18 +137,25 @@ fn compacted_follower_sets_aside_all_its_branches() {
 }
 
 #[test]
-fn compacted_follower_deletes_its_old_segments_after_copy() {
-    let fixture = &mut start_pair();
-    fixture.stop_node(3);
-    write_compacted(fixture, &[1, 2, 3]);
-    switch(fixture, 2, 3);
-    recover(fixture);
-    let files = fixture.disk(2).files_below("/data".as_ref());
-    assert!(
-        !files.iter().any(|it| it.ends_with(".previous")),
-        "{files:?}"
-    );
-    assert_eq!(set_aside(fixture, 2), [1, 2, 3]);
+fn compacted_follower_sets_its_previous_log_aside_within_the_limit() {
+    for (percent, expected) in [("10", &[0, 1, 2, 3][..]), ("0", &[])] {
+        let fixture = &mut start_pair();
+        fixture.set_cluster_default("highwater.stray.max.percent", percent);
+        fixture.stop_node(3);
+        write_compacted(fixture, &[1, 2, 3]);
+        switch(fixture, 2, 3);
+        recover(fixture);
+        fixture.run_for_secs(1);
+        let files = fixture.disk(2).files_below("/data".as_ref());
+        assert!(
+            !files.iter().any(|it| it.ends_with(".previous")),
+            "{files:?}"
+        );
+        assert_eq!(
+            Vec::from_iter(BTreeSet::from_iter(set_aside(fixture, 2))),
+            expected
+        );
+    }
 }
 
 #[test]

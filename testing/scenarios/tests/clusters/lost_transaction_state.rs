@@ -1,12 +1,15 @@
 //! Transactions stay atomic if their coordinator loses records.
 
+use std::path::PathBuf;
+
 use environment::Disk as _;
 use environment_sim::Crash;
 use protocol::ErrorCode;
 use protocol::messages::list_transactions::{InDoubtQuery, ListTransactionsRequest};
 
-use scenarios::{Fixture, TxnResult, end_txn_request, sized_fetch_request};
+use scenarios::{Fixture, TOPIC_RESOURCE, TxnResult, end_txn_request, sized_fetch_request};
 
+use crate::accepted_losses::accept_loss;
 use crate::ledger::{recover, setups, start_ledger};
 use crate::restored_transactions::{add_to_transaction, begin, produce_request};
 
@@ -92,6 +95,23 @@ fn aborted_offsets(fixture: &mut Fixture, (topic, leader): (&str, usize)) -> Vec
 
 fn assert_ended(fixture: &mut Fixture, aborted: &[i64]) {
     assert_eq!(TOPICS.map(|it| aborted_offsets(fixture, it)), [aborted; 2]);
+}
+
+#[test]
+fn transaction_stays_atomic_after_its_last_record_is_skipped() {
+    let (ref mut fixture, mut producer) = start_with(true, "highwater.scrub.interval.ms=10000\n");
+    let topic = (TOPIC_RESOURCE, "__transaction_state");
+    fixture.alter_config(topic, "cleanup.policy", "compact");
+    TOPICS.into_iter().for_each(|it| producer.send(fixture, it));
+    fixture.stop_node(COORDINATOR);
+    let path = PathBuf::from(format!("/data/__transaction_state-0/{:020}.log", 0));
+    let disk = fixture.disk(COORDINATOR);
+    (disk.flip_bit(&path, disk.file_len(&path).unwrap() - 1, 0)).unwrap();
+    fixture.start_node(COORDINATOR);
+    fixture.run_for_secs(30);
+    accept_loss(fixture);
+    assert_eq!(producer.end(fixture, TxnResult::Commit), 0);
+    assert_ended(fixture, &[]);
 }
 
 #[test]

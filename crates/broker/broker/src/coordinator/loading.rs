@@ -115,6 +115,9 @@ impl<S: StoredShard> ShardLoader<S> {
     fn replay_batch(&mut self, batch: &Batch) -> Result<(), String> {
         let header = *batch.header();
         batch.verify_crc().map_err(|error| error.to_string())?;
+        if header.lost_offsets().is_some() {
+            self.shard.on_lost_records();
+        }
         for record in batch
             .records(DECOMPRESSED_BYTES_MAX)
             .map_err(|error| error.to_string())?

@@ -94,6 +94,9 @@ pub(crate) trait StoredShard: Shard {
     /// Lets the shard complete a loaded record with the leader epoch of its batch.
     fn on_decoded(&self, _record: &mut Self::Record, _epoch: LeaderEpoch) {}
 
+    /// Tells the shard that loading has reached a placeholder for lost records.
+    fn on_lost_records(&mut self) {}
+
     /// Returns whether the shard has pending work for the broker, such as transaction markers to
     /// send or assignments to compute.
     fn has_work(&self) -> bool {

@@ -130,6 +130,10 @@ impl StoredShard for Transactions {
         self.infer_reconciled_epoch(record, epoch);
     }
 
+    fn on_lost_records(&mut self) {
+        self.replay_lost_records();
+    }
+
     fn has_work(&self) -> bool {
         self.has_markers() || self.has_lookup()
     }

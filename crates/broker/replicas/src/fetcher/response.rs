@@ -393,6 +393,7 @@ fn validate_partition_data(
         follows_skipped_gap: data.follows_skipped_gap,
         was_compacted: data.was_compacted,
         has_older_segment: data.has_older_segment,
+        placeholders: (data.placeholders).map(|all| all.into_iter().map(Offset).collect()),
         starts_after_purge: data.starts_after_purge,
     })
 }

@@ -85,6 +85,7 @@ impl Replicas {
         if let Some(tail) = &stray.tail {
             let (kind, reason) = match tail.cause {
                 TailCause::LostElection => ("set_aside", "were lost in an election"),
+                TailCause::PreviousLog => ("set_aside", "may differ from the partition's"),
                 _ if !stray.expires => ("set_aside", "may be missing from the partition"),
                 TailCause::Precaution | TailCause::AbandonedCopy(_) => {
                     ("set_aside_precaution", "may have been committed")

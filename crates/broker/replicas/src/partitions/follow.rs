@@ -71,6 +71,8 @@ pub(crate) struct FetchedData {
     pub(crate) was_compacted: bool,
     /// See [`super::ReadOutcome::has_older_segment`].
     pub(crate) has_older_segment: bool,
+    /// See [`super::ReadOutcome::placeholders`].
+    pub(crate) placeholders: Option<Vec<Offset>>,
     /// See [`super::ReadOutcome::starts_after_purge`].
     pub(crate) starts_after_purge: bool,
 }
@@ -314,10 +316,12 @@ impl PartitionState {
     }
 
     /// Returns the high watermark for a fetch. The leader omits an idle partition from its response
-    /// if that is current, but only a response shows that a doubtful log is complete.
+    /// if that is current, but only a response shows that a doubtful log is complete, or that
+    /// a compacted one has the leader's placeholders.
     fn reported_high_watermark(&self, leader: BrokerId) -> Offset {
         let is_doubtful = self.is_incomplete()
             || self.lacks_directory
+            || self.log.config().compacted
             || self.has_deleted_all_records()
             || self.has_doubtful_start();
         match is_doubtful && self.checked_leader != Some(leader) {
@@ -412,6 +416,7 @@ impl PartitionState {
             appended => appended.map(|()| None)?,
         };
         self.explain_gaps(fetched.skipped_gap_end().unwrap_or(end_before), fetched)?;
+        self.compare_placeholders(fetched)?;
         self.release_previous_segments(now, fetched, elections.last_unclean)?;
         let log_start = self.compare_with_leader(fetched, start_before == end_before)?;
         replica_effects.high_watermark = self

@@ -3,7 +3,7 @@
 use partition_log::{LogError, PartitionLog};
 use types::{Instant, LeaderEpoch, Now, Offset};
 
-use super::{Completeness, CopyReason, FetchedData, PartitionState};
+use super::{FetchedData, PartitionState};
 
 /// The latest copy of the leader's log.
 #[derive(Debug)]
@@ -16,8 +16,8 @@ pub(crate) struct LogCopy {
     old_start: Offset,
     /// Whether a response has shown where the leader's log starts.
     has_seen_leader_start: bool,
-    /// Whether a leader has had an older compacted segment, unlike the previous log. Only that log
-    /// then shows which keys were deleted.
+    /// Whether the copy may descend from an older compacted segment, unlike the previous log. Only
+    /// that log then shows which keys were deleted.
     has_outdated_source: bool,
     /// Whether the old segments must be set aside, because the copy may lack what they have.
     pub(super) must_set_old_segments_aside: bool,
@@ -83,26 +83,6 @@ impl PartitionState {
         self.log.config().only_compacted && !self.copy.has_seen_leader_start
     }
 
-    /// Returns whether the old segments must be set aside before the fetched batches are appended,
-    /// because those include a placeholder for their records. No later response would show that.
-    /// If the current log has such records, it must be copied again.
-    pub(super) fn must_keep_lost_records(
-        &mut self,
-        fetched: &FetchedData,
-    ) -> Result<bool, LogError> {
-        for lost in (fetched.batches.iter()).filter_map(|it| it.header().lost_offsets()) {
-            self.log.keep_abandoned_copies(&lost)?;
-            if self.log.ends_within(&lost)? {
-                self.completeness = Completeness::Differs(CopyReason::SkippedRecords);
-            }
-            if self.log.has_previous_records() && self.log.may_have_previous_records_in(&lost)? {
-                self.copy.must_set_old_segments_aside = true;
-                return Ok(true);
-            }
-        }
-        Ok(false)
-    }
-
     /// Deletes the old segments that a full copy keeps as a backup, once the leader has sent their
     /// records again. While the previous log can be restored, none is deleted before the copy can
     /// replace it. After an unclean election the segments are kept, because the leader may have
@@ -150,7 +130,26 @@ impl PartitionState {
         if self.log.previous_log_bytes().is_some() && !is_superseded {
             return Ok(());
         }
+        // The winner of a lossy election may itself be a copy of such a segment.
+        if self.is_copying_other_branch()
+            && self
+                .log
+                .is_previous_log_within(self.settings.stray_percent_max)
+        {
+            (
+                self.copy.has_outdated_source,
+                self.copy.must_set_old_segments_aside,
+            ) = (true, true);
+            return Ok(());
+        }
         self.log.drop_previous_below(below, now)
+    }
+
+    /// Returns whether the copy is due to a truncation, which has set aside only the end of the
+    /// log.
+    fn is_copying_other_branch(&self) -> bool {
+        let from = self.copy.set_aside_from;
+        from < Offset::MAX && self.log.previous_start().is_some_and(|it| it < from)
     }
 
     pub(super) fn can_restore_previous_log(&self) -> bool {
@@ -206,8 +205,11 @@ impl PartitionState {
 
     /// Sets the old segments aside if the leader may lack their records (blocking).
     pub(crate) fn set_old_segments_aside(&mut self, now: Now) -> Result<(), LogError> {
+        // They then expire like the truncated records.
+        let expires =
+            self.is_copying_other_branch() && self.settings.topic.unclean_leader_election_enable;
         if self.copy.must_set_old_segments_aside
-            && let Some(path) = self.log.set_aside_previous_segments(now)?
+            && let Some(path) = self.log.set_aside_previous_segments(expires, now)?
         {
             tracing::error!(
                 name: "a leader lacks the old records of a copy", partition = %self.log.partition(),

@@ -24,6 +24,7 @@ mod log_copy;
 mod opening;
 pub(crate) mod origin;
 mod partition_settings;
+mod placeholders;
 mod postponed;
 mod proposals;
 mod read;

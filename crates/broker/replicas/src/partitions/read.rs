@@ -88,6 +88,9 @@ pub struct ReadOutcome {
     pub starts_after_purge: bool,
     /// See [`partition_log::PartitionLog::has_older_segment`]. Only followers get this.
     pub has_older_segment: bool,
+    /// See [`partition_log::PartitionLog::placeholders`]. Only followers get this, if the log may
+    /// have gaps.
+    pub placeholders: Option<Vec<Offset>>,
 }
 
 /// The part of a [`ReadOutcome`] that comes from the log.
@@ -256,6 +259,7 @@ impl PartitionState {
                 && !self.log.config().compacted,
             starts_after_purge: is_follower && self.log.starts_after_purge(),
             has_older_segment: is_follower && self.log.has_older_segment(),
+            placeholders: is_follower.then(|| self.reported_placeholders()).flatten(),
             ..self.build_outcome(read.records, None, read.aborted)
         })
     }
@@ -371,6 +375,7 @@ impl PartitionState {
             was_compacted: false,
             starts_after_purge: false,
             has_older_segment: false,
+            placeholders: None,
         }
     }
 

@@ -162,6 +162,15 @@ impl Transactions {
         }
     }
 
+    /// Notes that the records which follow the replayed ones are lost, and may have changed any
+    /// transactional ID.
+    pub fn replay_lost_records(&mut self) {
+        for (id, transaction) in &mut self.by_id {
+            Arc::make_mut(transaction).reconciled_epoch = LeaderEpoch::NONE;
+            self.reconciliation.replay(id, Some(transaction));
+        }
+    }
+
     /// Returns whether the state of a transactional ID may be outdated.
     #[must_use]
     pub fn needs_reconciliation(&self, transaction: &Transaction) -> bool {

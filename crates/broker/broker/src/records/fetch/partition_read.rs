@@ -101,6 +101,7 @@ impl PartitionRead {
             was_compacted: outcome.was_compacted,
             starts_after_purge: outcome.starts_after_purge,
             has_older_segment: outcome.has_older_segment,
+            placeholders: (outcome.placeholders).map(|all| all.iter().map(|it| it.0).collect()),
             // Null unless the isolation level is `read_committed`.
             aborted_transactions: None,
             records: Some(outcome.records),

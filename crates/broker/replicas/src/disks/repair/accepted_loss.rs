@@ -10,7 +10,7 @@ use std::sync::Arc;
 
 use metadata::PartitionRegistration;
 use metadata::internal_topics::SHARE_GROUP_STATE;
-use partition_log::{LogError, Replaced};
+use partition_log::{LogError, SegmentRewrite};
 use protocol::ErrorCode;
 use records::Batch;
 use types::{BrokerId, Now, Offset};
@@ -38,6 +38,26 @@ impl HostedPartition {
         let log = &self.lock().log;
         log.is_incomplete() || !log.corrupt_ranges().is_empty()
     }
+
+    /// Rewrites the segment of a corrupt range (blocking). Returns `None` if that must be repeated.
+    fn skip_corruption(
+        &self,
+        offsets: &Range<Offset>,
+        now: Now,
+    ) -> Result<Option<SegmentRewrite>, LogError> {
+        let mut state = self.lock();
+        if !state.can_skip_corruption() {
+            return Ok(None);
+        }
+        let percent_max = state.settings.stray_percent_max;
+        let Some(rewrite) = state.log.begin_skipping(offsets, percent_max, now)? else {
+            return Ok(None);
+        };
+        drop(state);
+        let result = rewrite.run();
+        let is_skipped = self.lock().log.finish_skipping(&rewrite, result)?;
+        Ok(is_skipped.then_some(rewrite))
+    }
 }
 
 impl PartitionState {
@@ -46,17 +66,6 @@ impl PartitionState {
         let topic = self.log.partition().topic.as_str();
         self.replica.leader().is_some()
             && (self.log.config().compacted || topic == SHARE_GROUP_STATE)
-    }
-
-    fn skip_corruption(
-        &mut self,
-        offsets: &Range<Offset>,
-        now: Now,
-    ) -> Result<Option<Replaced>, LogError> {
-        if !self.can_skip_corruption() {
-            return Ok(None);
-        }
-        (self.log).replace_with_placeholders(offsets, self.settings.stray_percent_max, now)
     }
 }
 
@@ -100,6 +109,8 @@ impl Replicas {
         (repair.accepts_corruption, repair.in_flight) = (last.is_some(), last.is_some());
         drop(repairs);
         let Some(offsets) = last else {
+            tracing::warn!(partition = %hosted.name,
+                "not skipping corrupt offsets, because this replica no longer leads");
             return false;
         };
         let others = registration.replicas.iter().copied();
@@ -189,10 +200,10 @@ impl Replicas {
         let Some(hosted) = self.replica_to_repair(check.key, check.serial) else {
             return;
         };
-        let replaced = hosted.lock().skip_corruption(&check.offsets, cx.now);
-        match replaced {
+        match hosted.skip_corruption(&check.offsets, cx.now) {
             Ok(None) => self.schedule_repair_retry(cx, check.key),
-            Ok(Some(Replaced { set_aside })) => {
+            Ok(Some(rewrite)) => {
+                let set_aside = rewrite.set_aside();
                 tracing::warn!(name: "corrupt records are skipped", partition = %hosted.name,
                     from = %check.offsets.start, up_to = %check.offsets.end, ?set_aside,
                     "reads now skip these offsets, as requested. Their keys may be missing or have \

@@ -30,7 +30,7 @@ impl PartitionLog {
         Ok(())
     }
 
-    /// Keeps the abandoned copies that overlap `lost` like any other lost records, because no later
+    /// Keeps the abandoned copies that overlap `lost` like a previous log, because no later
     /// copy will have these offsets (blocking).
     pub fn keep_abandoned_copies(&self, lost: &Range<Offset>) -> Result<(), LogError> {
         for mut copy in self.abandoned_copies() {
@@ -38,7 +38,7 @@ impl PartitionLog {
                 && tail.offsets.start < lost.end
                 && lost.start < tail.offsets.end
             {
-                tail.cause = TailCause::LostElection;
+                tail.cause = TailCause::PreviousLog;
                 (self.files.environment.strays).store(self.files.disk(), copy)?;
             }
         }

@@ -65,16 +65,18 @@ pub enum TailCause {
     LostElection,
     /// The broker cannot rule out that the records were committed.
     Precaution,
+    /// The records are a log from before it was copied again, and the copy may lack some of them.
+    PreviousLog,
     /// The records are an unfinished copy of a leader's log, and the last one has this epoch.
     AbandonedCopy(LeaderEpoch),
 }
 
 impl StrayTail {
-    /// Returns the size that counts toward the limit for all tails. An abandoned copy was only
-    /// renamed, and may be as large as a whole log.
+    /// Returns the size that counts toward the limit for all tails. The files of the other causes
+    /// were only renamed, and may be as large as a whole log.
     pub(super) fn limited_bytes(&self) -> u64 {
         match self.cause {
-            TailCause::AbandonedCopy(_) => 0,
+            TailCause::PreviousLog | TailCause::AbandonedCopy(_) => 0,
             TailCause::LostElection | TailCause::Precaution => self.bytes,
         }
     }
@@ -87,6 +89,7 @@ impl TailCause {
         match self {
             Self::LostElection => "lost_election",
             Self::Precaution => "precaution",
+            Self::PreviousLog => "previous_log",
             Self::AbandonedCopy(_) => "abandoned_copy",
         }
     }
@@ -385,6 +388,7 @@ fn parse_tail(state: &str) -> Option<StrayTail> {
         cause: match (find_property(state, "cause")?, copy_epoch) {
             (_, Some(epoch)) => TailCause::AbandonedCopy(LeaderEpoch(epoch)),
             (name, None) if name == TailCause::Precaution.name() => TailCause::Precaution,
+            (name, None) if name == TailCause::PreviousLog.name() => TailCause::PreviousLog,
             (_, None) => TailCause::LostElection,
         },
         offsets: Offset(number("start.offset")?)..Offset(number("end.offset")?),

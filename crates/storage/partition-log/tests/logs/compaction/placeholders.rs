@@ -3,14 +3,14 @@
 use std::ops::Range;
 
 use environment::Disk as _;
-use partition_log::{LogError, Replaced};
-use records::Batch;
-use types::{LeaderEpoch, Offset};
+use partition_log::{LogConfig, LogError, SegmentRewrite};
+use records::{Batch, BatchBuilder};
+use types::{LeaderEpoch, Offset, ProducerEpoch, ProducerId};
 
-use super::returned_files::append_transaction;
+use super::returned_files::append_marker;
 use super::{CompactionFixture, OPTIONS, Records, config, log_with_batches};
 use crate::support::scrubbing::scrub_log;
-use crate::support::{Rng, read_to_end, segment_path};
+use crate::support::{Rng, log_path, read_to_end, segment_path};
 
 #[derive(Clone, Copy, Debug)]
 enum Damage {
@@ -66,16 +66,16 @@ fn damaged_log(damage: Damage, is_cleaned: bool) -> (CompactionFixture, Records)
 fn replace(
     fixture: &mut CompactionFixture,
     lost: &Range<Offset>,
-) -> Result<Option<Replaced>, LogError> {
+) -> Result<SegmentRewrite, LogError> {
     let now = fixture.now;
-    fixture.log().replace_with_placeholders(lost, 10, now)
+    let rewrite = fixture.log().begin_skipping(lost, 10, now)?.unwrap();
+    assert!(fixture.log().finish_skipping(&rewrite, rewrite.run())?);
+    Ok(rewrite)
 }
 
 fn replace_all(fixture: &mut CompactionFixture) -> Result<(), LogError> {
-    for lost in fixture.log().corrupt_ranges() {
-        assert!(replace(fixture, &lost)?.is_some());
-    }
-    Ok(())
+    let ranges = fixture.log().corrupt_ranges();
+    (ranges.iter()).try_for_each(|it| replace(fixture, it).map(drop))
 }
 
 fn batches(fixture: &mut CompactionFixture) -> Vec<Batch> {
@@ -121,6 +121,23 @@ fn placeholders_mark_each_epoch_and_survive_compaction() {
     assert_eq!(placeholders(&mut fixture), expected);
     fixture.run_cleaning(i64::MAX, &OPTIONS).unwrap().unwrap();
     assert_eq!(placeholders(&mut fixture), expected);
+    fixture.restart_clean();
+    assert_eq!(fixture.log().placeholders(), [5, 6, 8].map(Offset));
+}
+
+#[test]
+fn rewrite_is_discarded_after_a_truncation() {
+    let (mut fixture, _) = damaged_log(Damage::Flipped(0), false);
+    let (now, lost) = (fixture.now, Offset(0)..Offset(2));
+    let rewrite = fixture
+        .log()
+        .begin_skipping(&lost, 10, now)
+        .unwrap()
+        .unwrap();
+    let result = rewrite.run();
+    fixture.log().truncate_to(Offset(4), now).unwrap();
+    assert!(!fixture.log().finish_skipping(&rewrite, result).unwrap());
+    assert!(!fixture.has_leftover_files());
 }
 
 #[test]
@@ -128,7 +145,7 @@ fn corrupt_bytes_are_set_aside_before_they_are_replaced() {
     let (mut fixture, _) = damaged_log(Damage::Flipped(0), false);
     let content = fixture.disk.disk.content(&segment_path(0, "log"));
     let replaced = replace(&mut fixture, &(Offset(0)..Offset(2))).unwrap();
-    let path = replaced.unwrap().set_aside.unwrap();
+    let path = replaced.set_aside().unwrap();
     let kept = (fixture.disk.disk).content(&path.join(format!("{:020}.log", 0)));
     assert!(kept.len() > 70 && content.starts_with(&kept));
 }
@@ -158,23 +175,95 @@ fn crash_while_placeholders_are_written_loses_no_other_record() {
     }
 }
 
-#[test]
-fn corrupt_marker_is_replaced_with_its_indexed_outcome() {
-    for is_committed in [true, false] {
-        let mut fixture = CompactionFixture::new(config());
-        append_transaction(&mut fixture, 1, is_committed, 0);
-        let path = segment_path(0, "log");
-        let marker_end = fixture.disk.disk.content(&path).len();
-        fixture.append(&[(Some(1), None)]);
-        fixture.flush();
-        let mut content = fixture.disk.disk.content(&path);
-        content[marker_end - 1] ^= 1;
-        fixture.disk.disk.set_content(&path, content);
-        assert_eq!(scrub_log(fixture.log(), u64::MAX).0, [Offset(1)..Offset(2)]);
-        replace_all(&mut fixture).unwrap();
-        fixture.restart_clean();
-        assert!(batches(&mut fixture)[1].header().is_control());
-        let aborted = fixture.log().aborted_transactions_in(Offset(0)..Offset(3));
-        assert_eq!(aborted.unwrap().is_empty(), is_committed);
+fn append_to_transaction(fixture: &mut CompactionFixture, id: i64, epoch: i16, sequence: i32) {
+    let builder =
+        BatchBuilder::new(Offset(0)).producer(ProducerId(id), ProducerEpoch(epoch), sequence);
+    let mut builder = builder.transactional();
+    builder.append(fixture.now.wall, Some(&[0]), None, &[]);
+    fixture.append_batch(&builder);
+}
+
+/// What producer 2 does after the transaction whose marker is lost.
+#[derive(Clone, Copy, PartialEq, Debug)]
+enum Next {
+    Nothing,
+    Aborts,
+    BeginsInNextEpoch,
+}
+
+/// Returns whether the marker that replaces that of producer 2 is a commit, if it gets one. The
+/// transaction of producer 1 ends after it.
+fn replace_marker(
+    is_committed: bool,
+    next: Next,
+    is_readable: bool,
+    is_recovered: bool,
+) -> Option<bool> {
+    let mut fixture = CompactionFixture::new(LogConfig {
+        segment_bytes: 4000,
+        ..config()
+    });
+    let path = segment_path(0, "log");
+    append_to_transaction(&mut fixture, 1, 0, 0);
+    append_to_transaction(&mut fixture, 2, 0, 0);
+    let start = fixture.disk.disk.content(&path).len();
+    append_marker(&mut fixture, ProducerId(2), is_committed);
+    let end = fixture.disk.disk.content(&path).len();
+    append_marker(&mut fixture, ProducerId(1), true);
+    match next {
+        Next::Nothing => {}
+        Next::Aborts => {
+            append_to_transaction(&mut fixture, 2, 0, 1);
+            append_marker(&mut fixture, ProducerId(2), false);
+        }
+        Next::BeginsInNextEpoch => append_to_transaction(&mut fixture, 2, 1, 0),
     }
+    fixture.flush();
+    fixture.restart_clean();
+    let mut content = fixture.disk.disk.content(&path);
+    match is_readable {
+        true => content[end - 2] ^= 1,
+        false => content[start + 21..end].fill(0),
+    }
+    fixture.disk.disk.set_content(&path, content);
+    scrub_log(fixture.log(), u64::MAX);
+    if is_recovered {
+        (fixture.log, fixture.directory) = (None, None);
+        for name in fixture.file_names() {
+            if name.ends_with("snapshot") || name.ends_with("txnindex") {
+                fixture.disk.remove_file(&log_path().join(name)).unwrap();
+            }
+        }
+        fixture.open_corrupt();
+    }
+    assert_eq!(fixture.log().corrupt_ranges(), [Offset(2)..Offset(3)]);
+    replace_all(&mut fixture).unwrap();
+    let header = *batches(&mut fixture)[2].header();
+    assert_ne!(header.producer_id, ProducerId(1));
+    let aborted = fixture.log().aborted_transactions_in(Offset(1)..Offset(2));
+    header.is_control().then(|| aborted.unwrap().is_empty())
+}
+
+#[test]
+fn corrupt_marker_is_replaced_with_its_outcome() {
+    for next in [Next::Nothing, Next::Aborts, Next::BeginsInNextEpoch] {
+        for is_committed in [true, false] {
+            for (is_readable, is_recovered) in [(true, true), (true, false), (false, false)] {
+                assert_eq!(
+                    replace_marker(is_committed, next, is_readable, is_recovered),
+                    Some(is_committed),
+                    "{next:?}, readable: {is_readable}, recovered: {is_recovered}"
+                );
+            }
+        }
+    }
+}
+
+#[test]
+fn unreadable_marker_is_replaced_after_a_recovery_only_if_a_later_epoch_follows() {
+    assert_eq!(
+        replace_marker(true, Next::BeginsInNextEpoch, false, true),
+        Some(true)
+    );
+    assert_eq!(replace_marker(true, Next::Nothing, false, true), None);
 }

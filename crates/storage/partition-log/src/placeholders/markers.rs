@@ -1,0 +1,131 @@
+//! Replaces the transaction markers of a range that gets placeholders.
+//!
+//! A transaction that was open before the range would otherwise join its producer's next one. It
+//! gets a marker only if the log shows that it has ended in the range. Without a later batch of its
+//! producer, one that stays open is ended by the leader's check for hanging transactions.
+
+use std::collections::BTreeMap;
+use std::ops::{ControlFlow, Range};
+
+use log_state::{AbortedTransaction, ProducerView};
+use records::{Batch, BatchHeader};
+use types::{Offset, ProducerId};
+
+use crate::corruption::CorruptRange;
+use crate::error::{IoContext as _, LogError};
+use crate::log::PartitionLog;
+use crate::lost_markers::build_marker;
+use crate::names::FileKind;
+use crate::state::parse_marker;
+
+/// How many corrupt bytes are searched for markers.
+const SEARCH_BYTES_MAX: u64 = 4 << 20;
+
+impl PartitionLog {
+    /// Returns markers for the transactions that have ended in `range`, at its first offsets.
+    pub(super) fn build_lost_markers(
+        &mut self,
+        range: &CorruptRange,
+    ) -> Result<Vec<Batch>, LogError> {
+        let lost = &range.offsets;
+        let open = self.transactions_open_at(lost.start)?;
+        if open.is_empty() {
+            return Ok(Vec::new());
+        }
+        let aborted = self.aborted_transactions_in(lost.start..self.log_end)?;
+        let mut outcomes = self.read_corrupt_markers(range)?;
+        let is_cut =
+            |it: &&AbortedTransaction| it.first_offset < lost.start && it.last_offset < lost.end;
+        outcomes.extend(
+            aborted
+                .iter()
+                .filter(is_cut)
+                .map(|it| (it.producer_id, false)),
+        );
+        let (mut ended, unknown): (Vec<_>, Vec<_>) =
+            (open.into_iter()).partition(|it| outcomes.contains_key(&it.producer_id));
+        let next_batches = self.find_next_batches(&unknown, lost.end)?;
+        for producer in unknown {
+            let next = next_batches.get(&producer.producer_id);
+            if self.has_ended_in(lost, &producer, next, &aborted)? {
+                ended.push(producer);
+            }
+        }
+        let epochs = self.epochs()?;
+        let build = |(producer, offset): (&ProducerView, Offset)| {
+            let is_committed = outcomes.get(&producer.producer_id) != Some(&false);
+            let epoch = epochs.epoch_for_offset(offset).unwrap_or_default();
+            build_marker(producer, is_committed, offset, epoch)
+        };
+        // Each of these transactions had a marker in the range, so there are enough offsets.
+        let offsets = (lost.start.0..lost.end.0).map(Offset);
+        ended.iter().zip(offsets).map(build).collect()
+    }
+
+    /// Returns whether each producer's first marker in the corrupt bytes is a commit. Most
+    /// corruption leaves the producer ID and the marker's type intact.
+    fn read_corrupt_markers(
+        &self,
+        range: &CorruptRange,
+    ) -> Result<BTreeMap<ProducerId, bool>, LogError> {
+        let file = self.files.open(range.segment, FileKind::Log)?;
+        let len = (range.bytes.end - range.bytes.start).min(SEARCH_BYTES_MAX);
+        let mut bytes = vec![0; len as usize];
+        (file.read_exact_at(&mut bytes, range.bytes.start))
+            .context(|| format!("reading {}", self.path().display()))?;
+        let mut outcomes = BTreeMap::new();
+        for batch in Batch::split_lenient(bytes.into()).map_while(Result::ok) {
+            if batch.header().is_control()
+                && let Some(marker) = parse_marker(&batch)
+            {
+                (outcomes.entry(batch.header().producer_id)).or_insert(marker.committed);
+            }
+        }
+        Ok(outcomes)
+    }
+
+    /// Returns the header of the first batch from `offset` on, for each producer that has one.
+    fn find_next_batches(
+        &mut self,
+        producers: &[ProducerView],
+        offset: Offset,
+    ) -> Result<BTreeMap<ProducerId, BatchHeader>, LogError> {
+        let mut found = BTreeMap::new();
+        self.for_each_header(offset, self.log_end, |_, header| {
+            let is_wanted = producers
+                .iter()
+                .any(|it| it.producer_id == header.producer_id);
+            if is_wanted && header.base_offset >= offset {
+                found.entry(header.producer_id).or_insert(*header);
+            }
+            Ok(match found.len() == producers.len() {
+                true => ControlFlow::Break(()),
+                false => ControlFlow::Continue(()),
+            })
+        })?;
+        Ok(found)
+    }
+
+    /// Returns whether the transaction of `producer` has ended in `lost`. `next` is its first batch
+    /// after that. The producer state and the index can only prove an end, because a recovery may
+    /// have rebuilt them without the marker.
+    fn has_ended_in(
+        &mut self,
+        lost: &Range<Offset>,
+        producer: &ProducerView,
+        next: Option<&BatchHeader>,
+        aborted: &[AbortedTransaction],
+    ) -> Result<bool, LogError> {
+        let id = producer.producer_id;
+        let open_since = (self.producers()?.get(id)).and_then(|it| it.transaction_first_offset);
+        let Some(next) = next else {
+            return Ok(open_since.is_none_or(|it| it >= lost.start));
+        };
+        // The transaction's own marker can have the next epoch.
+        let last_epoch = i32::from(producer.producer_epoch.0) + i32::from(next.is_control());
+        let aborted = aborted.iter().filter(|it| it.producer_id == id);
+        let mut starts = aborted.map(|it| it.first_offset).chain(open_since);
+        Ok(i32::from(next.producer_epoch.0) > last_epoch
+            || starts.any(|it| (lost.start..=next.base_offset).contains(&it)))
+    }
+}
