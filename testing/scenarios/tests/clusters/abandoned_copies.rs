@@ -7,6 +7,7 @@ use environment::Disk as _;
 use environment_sim::{Crash, DiskFault, DiskOperation};
 use scenarios::{Fixture, Layout, TOPIC_RESOURCE, broker_id, produce_request};
 
+use crate::accepted_losses::accept_loss;
 use crate::corrupt_leader::{
     SMALL_SEGMENTS, count_files, fail_writes, leave_no_spare_space, raise_start_by_loss, stall_copy,
 };
@@ -187,8 +188,7 @@ fn abandoned_copy_outlasts_a_copy_that_skips_its_records() {
     remove_log_of_leader(fixture);
     start_and_settle(fixture, LEADER);
     elect_follower(fixture);
-    fixture.set_cluster_default("highwater.gaps.accepted", "1");
-    fixture.run_for_secs(60);
+    accept_loss(fixture);
     fixture.stop_node(FOLLOWER);
     mark_older_segment(fixture);
     start_follower_until_it_copies(fixture);

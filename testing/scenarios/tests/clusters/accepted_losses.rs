@@ -187,7 +187,10 @@ fn intact_replica_that_ends_between_two_ranges_supplies_the_first() {
 
 fn move_log(fixture: &Fixture, from: &str, to: &str) {
     let [from, to] = [from, to].map(|it| Path::new(it).join(format!("{TOPIC}-0")));
-    fixture.disk(FOLLOWER).rename(&from, &to).unwrap();
+    fixture
+        .disk(FOLLOWER)
+        .rename(&from, &to)
+        .expect("the log exists");
 }
 
 /// Skips the second key while the follower has an empty disk. Then stops the follower, and puts
@@ -195,10 +198,8 @@ fn move_log(fixture: &Fixture, from: &str, to: &str) {
 fn skip_without_intact_disk() -> Fixture {
     let mut fixture = start(&[1, 3]);
     fixture.stop_node(FOLLOWER);
-    fixture
-        .disk(FOLLOWER)
-        .create_dir_all("/away".as_ref())
-        .unwrap();
+    let disk = fixture.disk(FOLLOWER);
+    (disk.create_dir_all("/away".as_ref())).expect("a working disk");
     move_log(&fixture, "/data", "/away");
     fixture.stop_node(FIRST);
     remove_segment(&fixture, FIRST, 1);
@@ -207,7 +208,7 @@ fn skip_without_intact_disk() -> Fixture {
     accept_loss(&mut fixture);
     assert_replicas_serve(&fixture, &WITHOUT_SECOND);
     fixture.stop_node(FOLLOWER);
-    (fixture.disk(FOLLOWER).remove_dir_all(&partition_dir())).unwrap();
+    (disk.remove_dir_all(&partition_dir())).expect("the log exists");
     move_log(&fixture, "/away", "/data");
     fixture
 }

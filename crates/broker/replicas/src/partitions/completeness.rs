@@ -40,7 +40,7 @@ impl CopyReason {
                 "it is an older copy that may have missed tombstones or transaction markers"
             }
             Self::MissingRecords => "some of its records are missing",
-            Self::SkippedRecords => "only one of the two skips some lost offsets",
+            Self::SkippedRecords => "it does not skip the same lost offsets as its leader",
             Self::Unrepairable => {
                 "its corrupt or outdated records were compacted differently on the leader"
             }

@@ -316,8 +316,8 @@ impl PartitionState {
     }
 
     /// Returns the high watermark for a fetch. The leader omits an idle partition from its response
-    /// if that is current, but only a response shows that a doubtful log is complete, or that
-    /// a compacted one has the leader's placeholders.
+    /// if that is current, but only a response shows that a doubtful log is complete, or that a
+    /// compacted one has the leader's placeholders.
     fn reported_high_watermark(&self, leader: BrokerId) -> Offset {
         let is_doubtful = self.is_incomplete()
             || self.lacks_directory

@@ -130,23 +130,17 @@ impl PartitionState {
         if self.log.previous_log_bytes().is_some() && !is_superseded {
             return Ok(());
         }
-        // The winner of a lossy election may itself be a copy of such a segment.
-        if self.is_copying_other_branch()
-            && self
-                .log
-                .is_previous_log_within(self.settings.stray_percent_max)
-        {
-            (
-                self.copy.has_outdated_source,
-                self.copy.must_set_old_segments_aside,
-            ) = (true, true);
+        // The winner of an unclean election may have copied an older segment without knowing it.
+        let percent_max = self.settings.stray_percent_max;
+        if self.is_copying_other_branch() && self.log.is_previous_log_within(percent_max) {
+            self.copy.has_outdated_source = true;
+            self.copy.must_set_old_segments_aside = true;
             return Ok(());
         }
         self.log.drop_previous_below(below, now)
     }
 
-    /// Returns whether the copy is due to a truncation, which has set aside only the end of the
-    /// log.
+    /// Returns whether the copy is due to a truncation that has set aside only part of the log.
     fn is_copying_other_branch(&self) -> bool {
         let from = self.copy.set_aside_from;
         from < Offset::MAX && self.log.previous_start().is_some_and(|it| it < from)
@@ -205,7 +199,7 @@ impl PartitionState {
 
     /// Sets the old segments aside if the leader may lack their records (blocking).
     pub(crate) fn set_old_segments_aside(&mut self, now: Now) -> Result<(), LogError> {
-        // They then expire like the truncated records.
+        // After a truncation, they expire like the truncated records.
         let expires =
             self.is_copying_other_branch() && self.settings.topic.unclean_leader_election_enable;
         if self.copy.must_set_old_segments_aside

@@ -28,7 +28,7 @@ impl PartitionState {
         Ok(false)
     }
 
-    /// Marks the log for a copy if only one of the two replicas has a placeholder at some offset.
+    /// Marks the log for a copy if its placeholders differ from the leader's.
     pub(super) fn compare_placeholders(&mut self, fetched: &FetchedData) -> Result<(), LogError> {
         let headers = fetched.batches.iter().map(|it| it.header());
         let appended = headers.filter(|it| it.lost_offsets().is_some());

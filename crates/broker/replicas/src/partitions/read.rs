@@ -88,8 +88,8 @@ pub struct ReadOutcome {
     pub starts_after_purge: bool,
     /// See [`partition_log::PartitionLog::has_older_segment`]. Only followers get this.
     pub has_older_segment: bool,
-    /// See [`partition_log::PartitionLog::placeholders`]. Only followers get this, if the log may
-    /// have gaps.
+    /// See [`partition_log::PartitionLog::placeholders`]. Only followers get this, and only if
+    /// the topic is compacted or the log has any.
     pub placeholders: Option<Vec<Offset>>,
 }
 
