@@ -109,8 +109,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "accepted losses: compaction removes the placeholders",
             edits: &[edit(
                 "storage/partition-log/src/compaction/filter.rs",
-                "_ if header.lost_offsets()",
-                "_ if !MUTATED && header.lost_offsets()",
+                "_ if skipped_offsets(",
+                "_ if !MUTATED && skipped_offsets(",
             )],
         }],
         test("logs", "survive_compaction"),
@@ -142,8 +142,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "accepted losses: an aborted transaction is committed",
             edits: &[edit(
                 "storage/partition-log/src/placeholders/markers.rs",
-                "let is_committed = ",
-                "let is_committed = MUTATED || ",
+                "committed: outcomes",
+                "committed: MUTATED || outcomes",
             )],
         }],
         test("logs", "replaced_with_its_outcome"),
@@ -267,7 +267,7 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
                 "> last_epoch && !MUTATED",
             )],
         }],
-        test("logs", "later_epoch_follows"),
+        test("logs", "later_epoch_shows_it"),
     ),
     (
         &[Mutant {
@@ -290,5 +290,71 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             )],
         }],
         test("clusters", "last_record_is_skipped"),
+    ),
+    (
+        &[Mutant {
+            name: "accepted losses: a recovery discards the aborts",
+            edits: &[edit(
+                "storage/partition-log/src/recovery.rs",
+                "if segment.has_transaction_index()",
+                "if !MUTATED && segment.has_transaction_index()",
+            )],
+        }],
+        test("logs", "later_epoch_shows_it"),
+    ),
+    (
+        &[Mutant {
+            name: "accepted losses: the index of a missing segment is discarded",
+            edits: &[edit(
+                "storage/partition-log/src/placeholders/former_aborts.rs",
+                "if self.config.compacted",
+                "if !MUTATED && self.config.compacted",
+            )],
+        }],
+        test("logs", "only_the_index_of_its_segment"),
+    ),
+    (
+        &[Mutant {
+            name: "accepted losses: two ranges get the same marker",
+            edits: &[edit(
+                "storage/partition-log/src/placeholders/markers.rs",
+                ".any(may_hide_marker)",
+                ".any(may_hide_marker) && !MUTATED",
+            )],
+        }],
+        test("logs", "marker_of_an_earlier_one"),
+    ),
+    (
+        &[Mutant {
+            name: "accepted losses: markers are not compared",
+            edits: &[edit(
+                "storage/partition-log/src/placeholders/markers.rs",
+                "== COORDINATOR_EPOCH",
+                "== COORDINATOR_EPOCH && !MUTATED",
+            )],
+        }],
+        test("logs", "replaced_with_its_outcome"),
+    ),
+    (
+        &[Mutant {
+            name: "accepted losses: a segment that is put back is replaced",
+            edits: &[edit(
+                "storage/partition-log/src/placeholders.rs",
+                "if (len_min",
+                "if MUTATED || (len_min",
+            )],
+        }],
+        test("logs", "put_back_is_not_replaced"),
+    ),
+    (
+        &[Mutant {
+            name: "accepted losses: the copy fills the volume",
+            edits: &[edit(
+                "storage/partition-log/src/placeholders.rs",
+                "if needed >",
+                "if !MUTATED && needed >",
+            )],
+        }],
+        test("logs", "before_it_fills_the_volume"),
     ),
 ];

@@ -9,7 +9,7 @@ use crate::directory::read_if_present;
 use crate::error::LogError;
 use crate::imported_gaps::ImportedGap;
 use crate::log::PartitionLog;
-use crate::names::{CORRUPT_RANGES_FILE, INTACT_LIST_FILE};
+use crate::names::{CORRUPT_RANGES_FILE, FORMER_ABORTS_FILE, INTACT_LIST_FILE};
 
 /// A range of offsets that cannot be read, and its location on disk.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -85,8 +85,10 @@ impl PartitionLog {
         self.trim_imported_gaps();
         if self.corrupt_ranges.is_empty() {
             self.files.remove(INTACT_LIST_FILE)?;
+            self.files.remove(FORMER_ABORTS_FILE)?;
             return self.files.remove(CORRUPT_RANGES_FILE);
         }
+        self.save_former_aborts()?;
         let mut text = String::from("0\n");
         for CorruptRange {
             offsets,

@@ -118,7 +118,7 @@ pub use moving::{
 };
 pub use names::DirectoryKind;
 pub use owner_marker::ForeignOwner;
-pub use placeholders::SegmentRewrite;
+pub use placeholders::{SegmentRewrite, skipped_offsets};
 pub use recovery::Recovery;
 pub use removal::{RemovalJob, SegmentRemoval};
 pub use repair::Repair;

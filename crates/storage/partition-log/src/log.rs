@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use codec::Records;
 use environment::File;
-use log_state::{LeaderEpochs, Producers};
+use log_state::{AbortedTransaction, LeaderEpochs, Producers};
 use types::{Instant, LeaderEpoch, Now, Offset, Timestamp, TopicId, TopicPartition};
 
 use crate::active_marker::ActiveMarker;
@@ -201,6 +201,8 @@ pub struct PartitionLog {
     pub(crate) skipped_gaps: Vec<Range<Offset>>,
     /// The offsets of the known [placeholders](crate::placeholders).
     pub(crate) placeholders: Vec<Offset>,
+    /// See [`Self::note_former_aborts`].
+    pub(crate) former_aborts: Vec<AbortedTransaction>,
     pub(crate) segment_list_version: ListVersion,
     /// The listed fingerprints of lost segments, whose files may be put back.
     pub(crate) missing_fingerprints: BTreeMap<Offset, Fingerprint>,
@@ -499,6 +501,7 @@ impl PartitionLog {
             imported_gaps: Vec::new(),
             skipped_gaps: Vec::new(),
             placeholders: Vec::new(),
+            former_aborts: Vec::new(),
             segment_list_version: ListVersion::default(),
         }
     }

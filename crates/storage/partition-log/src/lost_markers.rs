@@ -59,7 +59,7 @@ impl PartitionLog {
             let epoch = self.epochs()?.epoch_for_offset(offset);
             markers.push(build_marker(
                 producer,
-                true,
+                REPLACEMENT,
                 offset,
                 epoch.unwrap_or_default(),
             )?);
@@ -206,15 +206,11 @@ pub fn is_replacement_marker(batch: &Batch) -> bool {
 
 pub(crate) fn build_marker(
     producer: &ProducerView,
-    committed: bool,
+    marker: EndTransactionMarker,
     offset: Offset,
     leader_epoch: LeaderEpoch,
 ) -> Result<Batch, LogError> {
     let (id, epoch) = (producer.producer_id, producer.producer_epoch);
-    let marker = EndTransactionMarker {
-        committed,
-        ..REPLACEMENT
-    };
     let batch = Batch::parse_first(&marker.to_batch(offset, producer.last_timestamp, id, epoch))
         .map_err(|error| LogError::InvalidBatch(error.to_string()))?;
     Ok(batch.with_header(batch.header_for_append(offset, leader_epoch)))

@@ -126,6 +126,9 @@ impl PartitionLog {
     ) -> Result<Option<Range<Offset>>, LogError> {
         let base = self.segment_base(index);
         let offsets = self.mark_rest_missing(index, 0, base);
+        if self.segments[index].has_transaction_index() {
+            self.note_former_aborts(base)?;
+        }
         // The files are the evidence of the loss, so they change only after it is recorded.
         let replaced = self.save_corrupt_ranges().and_then(|()| {
             self.segments[index].reset_indexes(&self.files)?;

@@ -69,6 +69,8 @@ pub(crate) const PARTITION_METADATA: &str = "partition.metadata";
 pub(crate) const CORRUPT_RANGES_FILE: &str = "damaged-ranges";
 /// Lists the gaps that reads skip, although their records may return. Kafka ignores it.
 pub(crate) const SKIPPED_GAPS_FILE: &str = "skipped-gaps";
+/// Has the entries of former transaction indexes while the log is corrupt. Kafka ignores it.
+pub(crate) const FORMER_ABORTS_FILE: &str = "former-aborts";
 /// Lists the offsets of the placeholders. Kafka ignores it.
 pub(crate) const PLACEHOLDERS_FILE: &str = "placeholders";
 /// Lists the base offsets of the segments. The suffix makes Kafka remove it.
@@ -120,11 +122,12 @@ pub(crate) const FILES_THAT_KAFKA_REMOVES: [&str; 5] = [
 /// Returns whether a file has the records of a log or describes them, unlike one that identifies
 /// the directory or awaits its removal.
 pub(crate) fn describes_records(name: &str) -> bool {
-    const FILES: [&str; 13] = [
+    const FILES: [&str; 14] = [
         LEADER_EPOCHS_FILE,
         CORRUPT_RANGES_FILE,
         SKIPPED_GAPS_FILE,
         PLACEHOLDERS_FILE,
+        FORMER_ABORTS_FILE,
         SEGMENT_LIST_FILE,
         INTACT_LIST_FILE,
         GAP_LIST_FILE,

@@ -338,7 +338,13 @@ impl PartitionLog {
 
     /// Removes indexes that have no segment. Snapshots are kept, because they are also taken at the
     /// log end offset.
-    fn remove_orphans(&self, orphans: &[(Offset, FileKind)]) -> Result<(), LogError> {
+    fn remove_orphans(&mut self, orphans: &[(Offset, FileKind)]) -> Result<(), LogError> {
+        for &(base, kind) in orphans {
+            if kind == FileKind::TransactionIndex && (base, kind) != CONTIGUITY_FILE {
+                self.note_former_aborts(base)?;
+            }
+        }
+        self.save_former_aborts()?;
         for &(base, kind) in orphans {
             if !matches!(kind, FileKind::Snapshot | FileKind::Window)
                 && (base, kind) != CONTIGUITY_FILE

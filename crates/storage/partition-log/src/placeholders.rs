@@ -4,6 +4,7 @@
 //! a placeholder at its first and last offset, so that segments stay contiguous and a new replica
 //! learns the epochs. Compaction keeps them, so that every later copy of the log shows the loss.
 
+mod former_aborts;
 mod list;
 mod markers;
 mod rewrite;
@@ -11,21 +12,24 @@ mod rewrite;
 use std::collections::BTreeMap;
 use std::ops::Range;
 use std::path::PathBuf;
+use std::sync::Arc;
 
-use environment::OpenMode;
+use environment::{File, OpenMode};
 use records::Batch;
 use types::{Now, Offset};
 
+pub use self::markers::skipped_offsets;
 pub use self::rewrite::SegmentRewrite;
 use crate::corruption::CorruptRange;
 use crate::error::{IoContext as _, LogError, allow_shortage};
 use crate::log::PartitionLog;
-use crate::names::{CLEANED_SUFFIX, FileKind, file_name};
+use crate::names::{FileKind, TEMPORARY_SUFFIX, file_name};
 use crate::repair::Repair;
+use crate::scan::BatchScan;
 use crate::tail_copy::{Piece, SetAsideOptions};
 
 fn temporary_name(base: Offset) -> String {
-    file_name(base, FileKind::Log) + CLEANED_SUFFIX
+    file_name(base, FileKind::Log) + TEMPORARY_SUFFIX
 }
 
 impl PartitionLog {
@@ -50,6 +54,12 @@ impl PartitionLog {
         self.protect_segments(index..index + 1)?;
         self.roll_if_active(index, now)?;
         self.flush_blocking()?;
+        self.check_segment_is_unchanged(index, &range)?;
+        let needed = self.segments[index].size;
+        if needed > self.files.environment.spare_bytes() {
+            let operation = format!("copying a segment of {needed} bytes");
+            return Err(LogError::DiskFull { operation });
+        }
         let set_aside = self.set_corrupt_bytes_aside(&range, stray_percent_max, now)?;
         let batches = self.build_replacement(&range)?;
         let source = self.files.open(range.segment, FileKind::Log)?;
@@ -81,7 +91,10 @@ impl PartitionLog {
         let is_current = rewrite.counts == (self.truncation_count, self.replacement_count)
             && self.corrupt_ranges.contains(range);
         let index = self.segment_at(range.segment).map(|(index, _)| index);
-        let Some(index) = index.filter(|_| is_current && result.is_ok()) else {
+        let index = index.filter(|_| is_current);
+        let result = result
+            .and_then(|()| index.map_or(Ok(()), |it| self.check_segment_is_unchanged(it, range)));
+        let Some(index) = index.filter(|_| result.is_ok()) else {
             self.files.remove(&temporary_name(range.segment))?;
             return result.map(|()| false);
         };
@@ -95,6 +108,51 @@ impl PartitionLog {
         }
         self.add_placeholders(offsets)?;
         Ok(true)
+    }
+
+    /// Fails if an operator has replaced the segment of `range`, perhaps with an intact one.
+    fn check_segment_is_unchanged(
+        &self,
+        index: usize,
+        range: &CorruptRange,
+    ) -> Result<(), LogError> {
+        let (base, size) = (range.segment, self.segments[index].size);
+        self.files.release(base, FileKind::Log);
+        let file = self.files.open(base, FileKind::Log)?;
+        let len = (file.len()).context(|| format!("reading {}", self.segment_name(index)))?;
+        // A file that was shortened while it was open lacks the end of the range.
+        let len_min = if range.bytes.end < size {
+            size
+        } else {
+            range.bytes.start
+        };
+        if (len_min..=size).contains(&len) && !self.is_readable_again(range, file, len)? {
+            return Ok(());
+        }
+        Err(LogError::Inconsistent(format!(
+            "{} has changed since it was found to be corrupt: restart this broker",
+            self.segment_name(index)
+        )))
+    }
+
+    fn is_readable_again(
+        &self,
+        range: &CorruptRange,
+        file: Arc<dyn File>,
+        len: u64,
+    ) -> Result<bool, LogError> {
+        if range.bytes.is_empty() || len < range.bytes.end || !self.has_new_content(range)? {
+            return Ok(false);
+        }
+        let mut scan = BatchScan::new(file, range.bytes.start, range.bytes.end);
+        let mut end = range.offsets.start;
+        while let Some(next) = scan.next(range.segment, end)? {
+            let Ok(batch) = next else {
+                return Ok(false);
+            };
+            end = batch.header().next_offset();
+        }
+        Ok(end <= range.offsets.end)
     }
 
     fn set_corrupt_bytes_aside(

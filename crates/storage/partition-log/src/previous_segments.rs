@@ -24,6 +24,7 @@ use crate::log::PartitionLog;
 use crate::names::{
     DELETED_SUFFIX, FileKind, PREVIOUS_LOG_FILE, PREVIOUS_SUFFIX, file_name, parse_segment,
 };
+use crate::placeholders::skipped_offsets;
 use crate::scan::{BatchScan, HeaderScan};
 
 fn log_name(base: Offset, suffix: &str) -> String {
@@ -222,7 +223,7 @@ impl PartitionLog {
         let first = bytes.ok().and_then(|it| Batch::parse_stored(&it).ok());
         // Intact records may follow a corrupt batch.
         Ok(first.is_none_or(|it| {
-            it.header().base_offset < offsets.end && it.header().lost_offsets().is_none()
+            it.header().base_offset < offsets.end && skipped_offsets(&it).is_none()
         }))
     }
 

@@ -204,7 +204,7 @@ impl PartitionLog {
         state: &mut RecoveryState,
     ) -> Result<ScanEnd, LogError> {
         let config = Arc::clone(&self.config);
-        let Some(segment) = self.segments.get_mut(index) else {
+        let Some(segment) = self.segments.get(index) else {
             return Ok(ScanEnd::Complete);
         };
         let base = segment.base;
@@ -216,7 +216,10 @@ impl PartitionLog {
                 self.log_end
             )));
         }
-        segment.reset_indexes(&self.files)?;
+        if segment.has_transaction_index() {
+            self.note_former_aborts(base)?;
+        }
+        self.segments[index].reset_indexes(&self.files)?;
         self.log_end = base;
         state.gap = None;
         let file = self.files.open(base, FileKind::Log)?;

@@ -58,7 +58,8 @@ impl PartitionLog {
         bases
     }
 
-    fn has_new_content(&self, range: &CorruptRange) -> Result<bool, LogError> {
+    /// Returns whether `range` starts with a batch that fits into the log.
+    pub(crate) fn has_new_content(&self, range: &CorruptRange) -> Result<bool, LogError> {
         let (base, position) = (range.segment, range.bytes.start);
         let Some((index, segment)) = self.segment_at(base) else {
             return Ok(false);

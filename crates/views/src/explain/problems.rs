@@ -76,7 +76,8 @@ fn remedy(broker: i32, kind: &str) -> String {
              move the consumers past the range, or delete the records up to its end. For a \
              compacted topic, skip it with `highwater cluster accept-logs --accept-loss`. If a \
              restore has left the range at the end of the log, stop the broker and run \
-             `highwater cluster declare-restore FILE`."
+             `highwater cluster declare-restore FILE`. A follower that must be copied again \
+             waits while min.insync.replicas needs it: add a replica, or lower that setting."
         ),
         "set_aside" | "set_aside_precaution" => format!(
             "On broker {broker}, read the records that were set aside with `highwater storage \

@@ -1,6 +1,6 @@
 //! Makes a follower skip the same offsets as its leader, and keeps the records that it has there.
 
-use partition_log::LogError;
+use partition_log::{LogError, skipped_offsets};
 use types::Offset;
 
 use super::{Completeness, CopyReason, FetchedData, PartitionState};
@@ -18,7 +18,7 @@ impl PartitionState {
         &mut self,
         fetched: &FetchedData,
     ) -> Result<bool, LogError> {
-        for lost in (fetched.batches.iter()).filter_map(|it| it.header().lost_offsets()) {
+        for lost in fetched.batches.iter().filter_map(skipped_offsets) {
             self.log.keep_abandoned_copies(&lost)?;
             if self.log.has_previous_records() && self.log.may_have_previous_records_in(&lost)? {
                 self.copy.must_set_old_segments_aside = true;
@@ -30,9 +30,8 @@ impl PartitionState {
 
     /// Marks the log for a copy if its placeholders differ from the leader's.
     pub(super) fn compare_placeholders(&mut self, fetched: &FetchedData) -> Result<(), LogError> {
-        let headers = fetched.batches.iter().map(|it| it.header());
-        let appended = headers.filter(|it| it.lost_offsets().is_some());
-        (self.log).confirm_placeholders(appended.map(|it| it.base_offset))?;
+        let appended = (fetched.batches.iter()).filter(|it| skipped_offsets(it).is_some());
+        (self.log).confirm_placeholders(appended.map(|it| it.header().base_offset))?;
         let Some(reported) = &fetched.placeholders else {
             return Ok(());
         };

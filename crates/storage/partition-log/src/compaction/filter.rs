@@ -10,6 +10,7 @@ use types::{Offset, ProducerEpoch, ProducerId, TimeRange, Timestamp};
 use super::offset_map::OffsetMap;
 use super::to_millis;
 use super::transactions::TransactionTracker;
+use crate::placeholders::skipped_offsets;
 
 /// A producer's latest batch, which is retained to preserve its sequence number.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -93,7 +94,7 @@ impl BatchFilter {
             false => !has_expired,
         };
         let retained = match removes_all {
-            _ if header.lost_offsets().is_some() => Retained::Whole,
+            _ if skipped_offsets(batch).is_some() => Retained::Whole,
             true => Retained::Nothing,
             false => batch.retain(&options, |record| {
                 is_control

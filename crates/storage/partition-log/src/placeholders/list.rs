@@ -1,10 +1,13 @@
-//! The offsets of a log's placeholders, by which replicas compare what they skip.
+//! The offsets of a log's placeholders and their markers, by which replicas compare what they skip.
 //!
 //! A replica that returns with the lost records ends after the placeholders, so it never fetches
 //! them. The file is only a hint: each of its offsets is checked when the log is opened.
 
+use std::ops::ControlFlow;
+
 use types::Offset;
 
+use super::skipped_offsets;
 use crate::error::{LogError, allow_shortage};
 use crate::log::PartitionLog;
 use crate::names::PLACEHOLDERS_FILE;
@@ -61,16 +64,26 @@ impl PartitionLog {
             let Err(index) = self.placeholders.binary_search(&offset) else {
                 continue;
             };
-            match self.header_at(offset) {
-                Ok(Some(it)) if it.base_offset == offset && it.lost_offsets().is_some() => {
-                    self.placeholders.insert(index, offset);
-                }
-                Ok(_) => are_confirmed = false,
+            match self.is_skipped_at(offset) {
+                Ok(true) => self.placeholders.insert(index, offset),
+                Ok(false) => are_confirmed = false,
                 // A repair will replace these offsets.
                 Err(LogError::Corrupt { .. }) => {}
                 Err(error) => return Err(error),
             }
         }
         Ok(are_confirmed)
+    }
+
+    fn is_skipped_at(&mut self, offset: Offset) -> Result<bool, LogError> {
+        if (self.header_at(offset)?).is_none_or(|it| it.base_offset != offset) {
+            return Ok(false);
+        }
+        let mut is_skipped = false;
+        self.for_each_header(offset, offset.next(), |batch, header| {
+            is_skipped |= header.base_offset == offset && skipped_offsets(&batch()?).is_some();
+            Ok(ControlFlow::Continue(()))
+        })?;
+        Ok(is_skipped)
     }
 }

@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use std::ops::{ControlFlow, Range};
 
 use log_state::{AbortedTransaction, ProducerView};
-use records::{Batch, BatchHeader};
+use records::{Batch, BatchHeader, EndTransactionMarker};
 use types::{Offset, ProducerId};
 
 use crate::corruption::CorruptRange;
@@ -20,6 +20,20 @@ use crate::state::parse_marker;
 
 /// How many corrupt bytes are searched for markers.
 const SEARCH_BYTES_MAX: u64 = 4 << 20;
+/// Distinguishes these markers from real ones, and from those of [imported
+/// gaps](crate::lost_markers).
+const COORDINATOR_EPOCH: i32 = -2;
+
+/// If `batch` is a placeholder or one of these markers, returns the lost offsets that it shows.
+#[must_use]
+pub fn skipped_offsets(batch: &Batch) -> Option<Range<Offset>> {
+    let header = batch.header();
+    let marker = header.is_control().then(|| parse_marker(batch)).flatten();
+    match marker.is_some_and(|it| it.coordinator_epoch == COORDINATOR_EPOCH) {
+        true => Some(header.base_offset..header.next_offset()),
+        false => header.lost_offsets(),
+    }
+}
 
 impl PartitionLog {
     /// Returns markers for the transactions that have ended in `range`, at its first offsets.
@@ -32,10 +46,12 @@ impl PartitionLog {
         if open.is_empty() {
             return Ok(Vec::new());
         }
-        let aborted = self.aborted_transactions_in(lost.start..self.log_end)?;
+        let mut aborted = self.aborted_transactions_in(lost.start..self.log_end)?;
+        aborted.extend(self.read_former_aborts()?);
         let mut outcomes = self.read_corrupt_markers(range)?;
-        let is_cut =
-            |it: &&AbortedTransaction| it.first_offset < lost.start && it.last_offset < lost.end;
+        let is_cut = |it: &&AbortedTransaction| {
+            it.first_offset < lost.start && lost.contains(&it.last_offset)
+        };
         outcomes.extend(
             aborted
                 .iter()
@@ -53,9 +69,12 @@ impl PartitionLog {
         }
         let epochs = self.epochs()?;
         let build = |(producer, offset): (&ProducerView, Offset)| {
-            let is_committed = outcomes.get(&producer.producer_id) != Some(&false);
+            let marker = EndTransactionMarker {
+                committed: outcomes.get(&producer.producer_id) != Some(&false),
+                coordinator_epoch: COORDINATOR_EPOCH,
+            };
             let epoch = epochs.epoch_for_offset(offset).unwrap_or_default();
-            build_marker(producer, is_committed, offset, epoch)
+            build_marker(producer, marker, offset, epoch)
         };
         // Each of these transactions had a marker in the range, so there are enough offsets.
         let offsets = (lost.start.0..lost.end.0).map(Offset);
@@ -69,10 +88,11 @@ impl PartitionLog {
         range: &CorruptRange,
     ) -> Result<BTreeMap<ProducerId, bool>, LogError> {
         let file = self.files.open(range.segment, FileKind::Log)?;
-        let len = (range.bytes.end - range.bytes.start).min(SEARCH_BYTES_MAX);
+        let reading = || format!("reading {}", self.path().display());
+        let end = range.bytes.end.min(file.len().context(reading)?);
+        let len = end.saturating_sub(range.bytes.start).min(SEARCH_BYTES_MAX);
         let mut bytes = vec![0; len as usize];
-        (file.read_exact_at(&mut bytes, range.bytes.start))
-            .context(|| format!("reading {}", self.path().display()))?;
+        (file.read_exact_at(&mut bytes, range.bytes.start)).context(reading)?;
         let mut outcomes = BTreeMap::new();
         for batch in Batch::split_lenient(bytes.into()).map_while(Result::ok) {
             if batch.header().is_control()
@@ -116,6 +136,13 @@ impl PartitionLog {
         next: Option<&BatchHeader>,
         aborted: &[AbortedTransaction],
     ) -> Result<bool, LogError> {
+        let may_hide_marker = |it: &CorruptRange| {
+            it.offsets.end <= lost.start && Some(it.offsets.end) > producer.last_offset
+        };
+        if self.corrupt_ranges.iter().any(may_hide_marker) {
+            // That earlier range is skipped next, and gets the marker.
+            return Ok(false);
+        }
         let id = producer.producer_id;
         let open_since = (self.producers()?.get(id)).and_then(|it| it.transaction_first_offset);
         let Some(next) = next else {

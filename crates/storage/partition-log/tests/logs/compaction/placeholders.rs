@@ -137,7 +137,7 @@ fn rewrite_is_discarded_after_a_truncation() {
     let result = rewrite.run();
     fixture.log().truncate_to(Offset(4), now).unwrap();
     assert!(!fixture.log().finish_skipping(&rewrite, result).unwrap());
-    assert!(!fixture.has_leftover_files());
+    assert!(!fixture.file_names().iter().any(|it| it.ends_with(".tmp")));
 }
 
 #[test]
@@ -230,7 +230,7 @@ fn replace_marker(
     if is_recovered {
         (fixture.log, fixture.directory) = (None, None);
         for name in fixture.file_names() {
-            if name.ends_with("snapshot") || name.ends_with("txnindex") {
+            if name.ends_with("snapshot") || name.ends_with("txnindex") && is_readable {
                 fixture.disk.remove_file(&log_path().join(name)).unwrap();
             }
         }
@@ -240,6 +240,7 @@ fn replace_marker(
     replace_all(&mut fixture).unwrap();
     let header = *batches(&mut fixture)[2].header();
     assert_ne!(header.producer_id, ProducerId(1));
+    assert_eq!(fixture.log().placeholders(), [Offset(2)]);
     let aborted = fixture.log().aborted_transactions_in(Offset(1)..Offset(2));
     header.is_control().then(|| aborted.unwrap().is_empty())
 }
@@ -260,10 +261,81 @@ fn corrupt_marker_is_replaced_with_its_outcome() {
 }
 
 #[test]
-fn unreadable_marker_is_replaced_after_a_recovery_only_if_a_later_epoch_follows() {
+fn unreadable_marker_is_replaced_after_a_recovery_if_the_index_or_a_later_epoch_shows_it() {
+    assert_eq!(
+        replace_marker(false, Next::Nothing, false, true),
+        Some(false)
+    );
+    assert_eq!(replace_marker(true, Next::Aborts, false, true), Some(true));
     assert_eq!(
         replace_marker(true, Next::BeginsInNextEpoch, false, true),
         Some(true)
     );
     assert_eq!(replace_marker(true, Next::Nothing, false, true), None);
+}
+
+#[test]
+fn abort_is_kept_if_only_the_index_of_its_segment_is_left() {
+    let mut fixture = CompactionFixture::new(config());
+    append_to_transaction(&mut fixture, 1, 0, 0);
+    let append_large = |it: &mut CompactionFixture| it.append(&[(Some(1), Some("x".repeat(500)))]);
+    (0..2).for_each(|_| append_large(&mut fixture));
+    append_marker(&mut fixture, ProducerId(1), false);
+    append_large(&mut fixture);
+    fixture.flush();
+    fixture.close_clean();
+    (fixture.disk.remove_file(&segment_path(2, "log"))).unwrap();
+    fixture.open_corrupt();
+    fixture.close_clean();
+    fixture.open_corrupt();
+    replace_all(&mut fixture).unwrap();
+    let aborted = fixture.log().aborted_transactions_in(Offset(0)..Offset(1));
+    assert_eq!(aborted.unwrap().len(), 1);
+    assert!(!fixture.file_names().contains(&"former-aborts".to_owned()));
+}
+
+#[test]
+fn later_range_does_not_get_the_marker_of_an_earlier_one() {
+    let mut fixture = CompactionFixture::new(config());
+    let (path, mut ends) = (segment_path(0, "log"), Vec::new());
+    append_to_transaction(&mut fixture, 1, 0, 0);
+    append_marker(&mut fixture, ProducerId(1), true);
+    for _ in 0..3 {
+        ends.push(fixture.disk.disk.content(&path).len());
+        fixture.append(&[(Some(1), None)]);
+    }
+    fixture.flush();
+    let mut content = fixture.disk.disk.content(&path);
+    [0, 2].into_iter().for_each(|it| content[ends[it] - 2] ^= 1);
+    fixture.disk.disk.set_content(&path, content);
+    scrub_log(fixture.log(), u64::MAX);
+    for offset in [3, 1] {
+        replace(&mut fixture, &(Offset(offset)..Offset(offset + 1))).unwrap();
+    }
+    assert_eq!(placeholders(&mut fixture), [(3, LeaderEpoch(0))]);
+}
+
+#[test]
+fn segment_that_is_put_back_is_not_replaced() {
+    for damage in [Damage::Removed(0), Damage::Flipped(0)] {
+        let path = segment_path(0, "log");
+        let intact = damaged_log(Damage::Flipped(1), false)
+            .0
+            .disk
+            .disk
+            .content(&path);
+        let (mut fixture, _) = damaged_log(damage, false);
+        fixture.disk.write_atomically(&path, &intact).unwrap();
+        let error = replace_all(&mut fixture).unwrap_err().to_string();
+        assert!(error.contains("restart this broker"), "{error}");
+        assert_eq!(fixture.disk.disk.content(&path), intact);
+    }
+}
+
+#[test]
+fn skip_is_rejected_before_it_fills_the_volume() {
+    let (mut fixture, _) = damaged_log(Damage::Flipped(0), false);
+    fixture.disk.disk.limit_space(Some(300));
+    let error = replace_all(&mut fixture).unwrap_err().to_string();
+    assert!(error.starts_with("copying a segment of"), "{error}");
 }
