@@ -69,7 +69,7 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
                 "if !MUTATED && self.log.has_previous_records() &&",
             )],
         }],
-        test("clusters", "keeps_the_lost_records"),
+        test("clusters", "returns_after_the_loss_is_set"),
     ),
     (
         &[Mutant {
@@ -119,7 +119,7 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         &[Mutant {
             name: "accepted losses: later ranges keep their positions",
             edits: &[edit(
-                "storage/partition-log/src/placeholders.rs",
+                "storage/partition-log/src/placeholders/swap.rs",
                 "else if other.offsets",
                 "else if !MUTATED && other.offsets",
             )],
@@ -172,17 +172,6 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
     ),
     (
         &[Mutant {
-            name: "accepted losses: the first range blocks the others",
-            edits: &[edit(
-                "broker/replicas/src/disks/repair/accepted_loss.rs",
-                "ranges().last()",
-                "ranges().take(if MUTATED { 1 } else { 9 }).last()",
-            )],
-        }],
-        test("clusters", "ends_between_two_ranges"),
-    ),
-    (
-        &[Mutant {
             name: "accepted losses: a removed log is deleted",
             edits: &[edit(
                 "broker/replicas/src/partitions/removal.rs",
@@ -201,7 +190,7 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
                 "= !MUTATED && !self.log.confirm_placeholders(",
             )],
         }],
-        test("clusters", "returns_after_the_loss"),
+        test("clusters", "returns_after_the_loss_is_set"),
     ),
     (
         &[Mutant {
@@ -315,17 +304,6 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
     ),
     (
         &[Mutant {
-            name: "accepted losses: two ranges get the same marker",
-            edits: &[edit(
-                "storage/partition-log/src/placeholders/markers.rs",
-                ".any(may_hide_marker)",
-                ".any(may_hide_marker) && !MUTATED",
-            )],
-        }],
-        test("logs", "marker_of_an_earlier_one"),
-    ),
-    (
-        &[Mutant {
             name: "accepted losses: markers are not compared",
             edits: &[edit(
                 "storage/partition-log/src/placeholders/markers.rs",
@@ -339,7 +317,7 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         &[Mutant {
             name: "accepted losses: a segment that is put back is replaced",
             edits: &[edit(
-                "storage/partition-log/src/placeholders.rs",
+                "storage/partition-log/src/placeholders/swap.rs",
                 "if (len_min",
                 "if MUTATED || (len_min",
             )],
@@ -356,5 +334,60 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             )],
         }],
         test("logs", "before_it_fills_the_volume"),
+    ),
+    (
+        &[Mutant {
+            name: "accepted losses: the first range blocks the others",
+            edits: &[edit(
+                "broker/replicas/src/disks/repair/accepted_loss.rs",
+                "if !self.check_next_range(cx, &hosted",
+                "if MUTATED || !self.check_next_range(cx, &hosted",
+            )],
+        }],
+        test("clusters", "ends_between_two_ranges"),
+    ),
+    (
+        &[Mutant {
+            name: "accepted losses: an earlier range commits an aborted transaction",
+            edits: &[edit(
+                "storage/partition-log/src/placeholders/markers.rs",
+                ".any(aborts_in_later_range)",
+                ".any(aborts_in_later_range) && !MUTATED",
+            )],
+        }],
+        test("logs", "ranges_or_their_order"),
+    ),
+    (
+        &[Mutant {
+            name: "accepted losses: another range erases an abort",
+            edits: &[edit(
+                "storage/partition-log/src/transaction_index.rs",
+                "if !self.corrupt_ranges.is_empty()",
+                "if !MUTATED && !self.corrupt_ranges.is_empty()",
+            )],
+        }],
+        test("logs", "ranges_or_their_order"),
+    ),
+    (
+        &[Mutant {
+            name: "accepted losses: a follower deletes a segment that is put back",
+            edits: &[edit(
+                "storage/partition-log/src/truncation.rs",
+                "|| has_bytes()",
+                "|| !MUTATED && has_bytes()",
+            )],
+        }],
+        test("logs", "kept_during_a_copy"),
+    ),
+    (
+        &[Mutant {
+            name: "accepted losses: the log of a broker that was down expires",
+            edits: &[edit(
+                "broker/replicas/src/partitions/removal.rs",
+                "|_| disposal !=",
+                "|_| MUTATED || disposal !=",
+            )],
+        }],
+        test("clusters", "its_broker_returns_after"),
     ),
 ];

@@ -180,6 +180,10 @@ impl PartitionLog {
             return Ok(());
         }
         let base = self.segment_base(index);
+        if !self.corrupt_ranges.is_empty() {
+            self.note_former_aborts(base)?;
+            self.save_former_aborts()?;
+        }
         let name = file_name(base, FileKind::TransactionIndex);
         let content: Vec<u8> = entries.iter().flat_map(|entry| entry.encode()).collect();
         // A cleaning in progress has read the old entries, and must not replace any segment.

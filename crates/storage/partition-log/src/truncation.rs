@@ -11,7 +11,7 @@ use crate::deletion::DeletionCause;
 use crate::environment::LogState;
 use crate::error::LogError;
 use crate::log::{AppendState, HeldStart, PartitionLog};
-use crate::names::FileKind;
+use crate::names::{FileKind, file_name};
 use crate::segment::MaxTimestamp;
 
 /// The point at which a log is truncated, and the resulting state.
@@ -369,7 +369,10 @@ impl PartitionLog {
         }
         let had_records = self.segment_base(0) < self.log_end;
         while let Some(segment) = self.segments.pop() {
-            if segment.base < keep_below && segment.size > 0 {
+            // An operator may have put a missing file back.
+            let path = self.files.path(&file_name(segment.base, FileKind::Log));
+            let has_bytes = || self.files.disk().file_len(&path).is_ok_and(|it| it > 0);
+            if segment.base < keep_below && (segment.size > 0 || has_bytes()) {
                 self.keep_as_previous(segment.base)?;
             }
             self.schedule_segment_removal(segment.base, &FileKind::ALL, now)?;

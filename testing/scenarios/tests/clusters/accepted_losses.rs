@@ -13,7 +13,7 @@ use crate::one_partition::{
     start_and_settle, write_file,
 };
 use crate::restored_groups::{commit_offset, committed_offset};
-use crate::set_aside::stray_keys;
+use crate::set_aside::{stray_keys, strays};
 
 const FIRST: usize = 0;
 const WITHOUT_SECOND: [&str; 4] = ["a", "c", "d", "e"];
@@ -241,6 +241,20 @@ fn removed_log_is_kept_after_an_accepted_loss() {
     fixture.run_for_secs(120);
     assert_replicas_serve(fixture, &WITHOUT_SECOND);
     assert_eq!(stray_keys(fixture, FOLLOWER), KEYS);
+}
+
+#[test]
+fn removed_log_is_kept_if_its_broker_returns_after_the_loss() {
+    let fixture = &mut start(&[1, 3]);
+    fixture.stop_node(FOLLOWER);
+    fixture.reassign(TOPIC, &[1]);
+    remove_segment(fixture, FIRST, 1);
+    fixture.run_for_secs(30);
+    accept_loss(fixture);
+    start_and_settle(fixture, FOLLOWER);
+    fixture.run_for_secs(120);
+    assert_replicas_serve(fixture, &WITHOUT_SECOND);
+    assert!(!strays(fixture, FOLLOWER)[0].expires);
 }
 
 #[test]

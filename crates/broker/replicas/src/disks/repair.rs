@@ -292,7 +292,7 @@ impl Replicas {
         if self.hand_over_leadership(hosted, image, registration) {
             return true;
         }
-        if self.check_accepted_loss(cx, hosted, registration) {
+        if self.check_accepted_loss(cx, hosted) {
             return false;
         }
         let sources = self.repair_sources(image, registration);

@@ -58,6 +58,7 @@ struct RemovedLog {
     directory: usize,
     key: PartitionKey,
     removal: PendingRemoval,
+    /// Zero if the log was found at startup, and may have been removed at any time.
     removed_at: Timestamp,
     /// What becomes of the log after the confirmation.
     disposal: Disposal,
@@ -81,7 +82,7 @@ impl RemovedLogs {
             directory,
             key: (topic, stray.name.partition),
             removal,
-            removed_at: stray.since.unwrap_or_default(),
+            removed_at: (stray.since.filter(|_| disposal != Disposal::Expire)).unwrap_or_default(),
             disposal,
             next_attempt: Instant(0),
             first_attempt: Instant::NEVER,

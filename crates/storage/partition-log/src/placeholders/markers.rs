@@ -1,8 +1,8 @@
 //! Replaces the transaction markers of a range that gets placeholders.
 //!
 //! A transaction that was open before the range would otherwise join its producer's next one. It
-//! gets a marker only if the log shows that it has ended in the range. Without a later batch of its
-//! producer, one that stays open is ended by the leader's check for hanging transactions.
+//! gets a marker only if the log shows that it has ended in the range. Otherwise, if its producer
+//! has written nothing since, the leader's check for hanging transactions ends it.
 
 use std::collections::BTreeMap;
 use std::ops::{ControlFlow, Range};
@@ -58,9 +58,14 @@ impl PartitionLog {
                 .filter(is_cut)
                 .map(|it| (it.producer_id, false)),
         );
-        let (mut ended, unknown): (Vec<_>, Vec<_>) =
+        let (mut ended, mut unknown): (Vec<_>, Vec<_>) =
             (open.into_iter()).partition(|it| outcomes.contains_key(&it.producer_id));
         let next_batches = self.find_next_batches(&unknown, lost.end)?;
+        unknown.sort_by_key(|it| {
+            next_batches
+                .get(&it.producer_id)
+                .map_or(Offset::MAX, |it| it.base_offset)
+        });
         for producer in unknown {
             let next = next_batches.get(&producer.producer_id);
             if self.has_ended_in(lost, &producer, next, &aborted)? {
@@ -76,7 +81,8 @@ impl PartitionLog {
             let epoch = epochs.epoch_for_offset(offset).unwrap_or_default();
             build_marker(producer, marker, offset, epoch)
         };
-        // Each of these transactions had a marker in the range, so there are enough offsets.
+        // If there are too few offsets, the last of these markers were in later corrupt ranges.
+        // They are written when those are skipped.
         let offsets = (lost.start.0..lost.end.0).map(Offset);
         ended.iter().zip(offsets).map(build).collect()
     }
@@ -136,21 +142,22 @@ impl PartitionLog {
         next: Option<&BatchHeader>,
         aborted: &[AbortedTransaction],
     ) -> Result<bool, LogError> {
-        let may_hide_marker = |it: &CorruptRange| {
-            it.offsets.end <= lost.start && Some(it.offsets.end) > producer.last_offset
+        let id = producer.producer_id;
+        let aborted = aborted.iter().filter(|it| it.producer_id == id);
+        let aborts_in_later_range = |it: &AbortedTransaction| {
+            it.first_offset < lost.start
+                && it.last_offset >= lost.end
+                && self.corrupt_range_at(it.last_offset).is_some()
         };
-        if self.corrupt_ranges.iter().any(may_hide_marker) {
-            // That earlier range is skipped next, and gets the marker.
+        if aborted.clone().any(aborts_in_later_range) {
             return Ok(false);
         }
-        let id = producer.producer_id;
         let open_since = (self.producers()?.get(id)).and_then(|it| it.transaction_first_offset);
         let Some(next) = next else {
             return Ok(open_since.is_none_or(|it| it >= lost.start));
         };
         // The transaction's own marker can have the next epoch.
         let last_epoch = i32::from(producer.producer_epoch.0) + i32::from(next.is_control());
-        let aborted = aborted.iter().filter(|it| it.producer_id == id);
         let mut starts = aborted.map(|it| it.first_offset).chain(open_since);
         Ok(i32::from(next.producer_epoch.0) > last_epoch
             || starts.any(|it| (lost.start..=next.base_offset).contains(&it)))

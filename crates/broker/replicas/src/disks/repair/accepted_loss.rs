@@ -1,14 +1,13 @@
 //! Skips a leader's corrupt range once the operator has accepted its loss.
 //!
 //! This applies to the topics whose records cannot be deleted up to the end of the range. Each
-//! other replica is first asked for the range once more. The acceptance ends if one does not
-//! respond, or has the range and can take over the leadership. The last range comes first, because
-//! an intact replica that ends before it can then catch up, and supply all earlier ones.
+//! other replica is first asked for the range once more, and the acceptance ends if one does not
+//! respond. A range is kept if a replica has it and can take over the leadership, which may require
+//! skipping a later one.
 
 use std::ops::Range;
 use std::sync::Arc;
 
-use metadata::PartitionRegistration;
 use metadata::internal_topics::SHARE_GROUP_STATE;
 use partition_log::{LogError, SegmentRewrite};
 use protocol::ErrorCode;
@@ -89,28 +88,42 @@ impl Replicas {
         self.repair_now(cx);
     }
 
-    /// Starts to skip the last corrupt range if its loss is accepted. Returns whether it has.
+    /// Starts to skip the first corrupt range if its loss is accepted. Returns whether it has.
     pub(super) fn check_accepted_loss(
         &self,
         cx: &mut Context<'_>,
         hosted: &HostedPartition,
-        registration: &PartitionRegistration,
     ) -> bool {
         let key = (hosted.topic_id, hosted.name.partition);
-        let last = {
-            let state = hosted.lock();
-            let last = state.log.confirmed_corrupt_ranges().last();
-            last.filter(|_| state.can_skip_corruption())
-        };
+        let can_skip = hosted.lock().can_skip_corruption();
         let mut repairs = locked(&self.repairs.state);
         let Some(repair) = repairs.get_mut(&key).filter(|it| it.accepts_corruption) else {
             return false;
         };
-        (repair.accepts_corruption, repair.in_flight) = (last.is_some(), last.is_some());
+        (repair.accepts_corruption, repair.in_flight) = (can_skip, can_skip);
         drop(repairs);
-        let Some(offsets) = last else {
+        if !can_skip {
             tracing::warn!(partition = %hosted.name,
                 "not skipping corrupt offsets, because this replica no longer leads");
+        } else if !self.check_next_range(cx, hosted, Offset::ZERO) {
+            self.end_acceptance(cx, key);
+        }
+        can_skip
+    }
+
+    /// Starts to check the first corrupt range from `from` on. Returns whether there is one.
+    fn check_next_range(
+        &self,
+        cx: &mut Context<'_>,
+        hosted: &HostedPartition,
+        from: Offset,
+    ) -> bool {
+        let (key, image) = (
+            (hosted.topic_id, hosted.name.partition),
+            self.shared.image.load(),
+        );
+        let next = (hosted.lock().log.confirmed_corrupt_ranges()).find(|it| it.start >= from);
+        let Some((offsets, registration)) = next.zip(image.partition(key.0, key.1)) else {
             return false;
         };
         let others = registration.replicas.iter().copied();
@@ -177,23 +190,29 @@ impl Replicas {
             Err(error) if cx.effects.note_disk_failure(&hosted, &error) => {}
             Err(_) if can_take_over => {
                 let reason = format!("broker {source} has them, and takes over once it is in sync");
-                self.keep_range(cx, &check, &reason);
+                if !self.check_next_range(cx, &hosted, check.offsets.end) {
+                    self.keep_range(cx, &check, &reason);
+                }
             }
             Err(_) => self.ask_for_lost_range(cx, check),
         }
     }
 
-    /// Ends the acceptance, and resumes the ordinary repair.
     fn keep_range(&self, cx: &mut Context<'_>, check: &LossCheck, reason: &str) {
         let Some(hosted) = self.replica_to_repair(check.key, check.serial) else {
             return;
         };
         tracing::warn!(partition = %hosted.name, from = %check.offsets.start,
             up_to = %check.offsets.end, "not skipping corrupt offsets, because {reason}");
-        if let Some(repair) = locked(&self.repairs.state).get_mut(&check.key) {
+        self.end_acceptance(cx, check.key);
+    }
+
+    /// Resumes the ordinary repair.
+    fn end_acceptance(&self, cx: &mut Context<'_>, key: PartitionKey) {
+        if let Some(repair) = locked(&self.repairs.state).get_mut(&key) {
             repair.accepts_corruption = false;
         }
-        self.schedule_repair_retry(cx, check.key);
+        self.schedule_repair_retry(cx, key);
     }
 
     fn skip_range(&self, cx: &mut Context<'_>, check: &LossCheck) {

@@ -294,25 +294,84 @@ fn abort_is_kept_if_only_the_index_of_its_segment_is_left() {
     assert!(!fixture.file_names().contains(&"former-aborts".to_owned()));
 }
 
-#[test]
-fn later_range_does_not_get_the_marker_of_an_earlier_one() {
-    let mut fixture = CompactionFixture::new(config());
-    let (path, mut ends) = (segment_path(0, "log"), Vec::new());
-    append_to_transaction(&mut fixture, 1, 0, 0);
-    append_marker(&mut fixture, ProducerId(1), true);
-    for _ in 0..3 {
-        ends.push(fixture.disk.disk.content(&path).len());
-        fixture.append(&[(Some(1), None)]);
+/// Returns a log with an unreadable plain record at offset 2 and unreadable markers at 4 and 5.
+/// Both producers then abort another transaction, and a last plain record at 10 is unreadable too.
+fn log_with_three_ranges(is_committed: bool) -> CompactionFixture {
+    let mut fixture = CompactionFixture::new(LogConfig {
+        segment_bytes: 4000,
+        ..config()
+    });
+    let path = segment_path(0, "log");
+    let corrupt = |fixture: &mut CompactionFixture, append: &dyn Fn(&mut CompactionFixture)| {
+        let start = fixture.disk.disk.content(&path).len();
+        append(fixture);
+        start + 21..fixture.disk.disk.content(&path).len()
+    };
+    let append_plain = |it: &mut CompactionFixture| it.append(&[(Some(1), None)]);
+    (1..=2).for_each(|id| append_to_transaction(&mut fixture, id, 0, 0));
+    let mut ranges = vec![corrupt(&mut fixture, &append_plain)];
+    append_plain(&mut fixture);
+    for id in [1, 2].map(ProducerId) {
+        ranges.push(corrupt(&mut fixture, &|it| {
+            append_marker(it, id, is_committed)
+        }));
     }
+    for id in 1..=2 {
+        append_to_transaction(&mut fixture, id, 0, 1);
+        append_marker(&mut fixture, ProducerId(id), false);
+    }
+    ranges.push(corrupt(&mut fixture, &append_plain));
+    append_plain(&mut fixture);
     fixture.flush();
     let mut content = fixture.disk.disk.content(&path);
-    [0, 2].into_iter().for_each(|it| content[ends[it] - 2] ^= 1);
+    ranges.into_iter().for_each(|it| content[it].fill(0));
     fixture.disk.disk.set_content(&path, content);
     scrub_log(fixture.log(), u64::MAX);
-    for offset in [3, 1] {
-        replace(&mut fixture, &(Offset(offset)..Offset(offset + 1))).unwrap();
+    fixture
+}
+
+#[test]
+fn outcomes_do_not_depend_on_other_ranges_or_their_order() {
+    for (is_committed, is_last_first) in
+        [(true, false), (false, false), (true, true), (false, true)]
+    {
+        let mut fixture = log_with_three_ranges(is_committed);
+        if is_last_first {
+            replace(&mut fixture, &(Offset(10)..Offset(11))).unwrap();
+        }
+        replace_all(&mut fixture).unwrap();
+        let aborted = fixture.log().aborted_transactions_in(Offset(0)..Offset(12));
+        let starts = aborted.unwrap().into_iter().map(|it| it.first_offset.0);
+        let expected = if is_committed {
+            &[6, 8][..]
+        } else {
+            &[0, 1, 6, 8]
+        };
+        assert_eq!(
+            Vec::from_iter(starts),
+            expected,
+            "last range first: {is_last_first}"
+        );
     }
-    assert_eq!(placeholders(&mut fixture), [(3, LeaderEpoch(0))]);
+}
+
+#[test]
+fn segment_that_is_put_back_is_kept_during_a_copy() {
+    let path = segment_path(0, "log");
+    let intact = (damaged_log(Damage::Flipped(1), false).0.disk.disk).content(&path);
+    let (mut fixture, _) = damaged_log(Damage::Removed(0), false);
+    fixture.disk.write_atomically(&path, &intact).unwrap();
+    let now = fixture.now;
+    (fixture.log().begin_copy(LeaderEpoch(9), Offset::MAX, now)).unwrap();
+    let lost = Offset(0)..Offset(1);
+    assert!(fixture.log().may_have_previous_records_in(&lost).unwrap());
+    assert_eq!(
+        fixture
+            .disk
+            .disk
+            .content(&path.with_extension("log.previous")),
+        intact
+    );
 }
 
 #[test]
