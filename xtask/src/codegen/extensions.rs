@@ -111,7 +111,6 @@ const GAP_FIELDS: &str = "      FollowsSkippedGap bool 12+ tag=18519@12+ ignorab
       StartsAfterPurge bool 12+ tag=18521@12+ ignorable
       HasOlderSegment bool 12+ tag=18522@12+ ignorable
       LacksRecords bool 12+ tag=18523@12+ ignorable
-      Placeholders []int64 12+ null=12+ tag=18524@12+ default=null ignorable
 ";
 
 const EPOCH_END_FIELDS: &str = "      LogStartOffset int64 4+ tag=18519@4+ default=-1 ignorable

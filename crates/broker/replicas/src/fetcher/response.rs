@@ -393,7 +393,8 @@ fn validate_partition_data(
         follows_skipped_gap: data.follows_skipped_gap,
         was_compacted: data.was_compacted,
         has_older_segment: data.has_older_segment,
-        placeholders: (data.placeholders).map(|all| all.into_iter().map(Offset).collect()),
+        placeholders: (data.aborted_transactions)
+            .map(|all| all.iter().map(|it| Offset(it.first_offset)).collect()),
         starts_after_purge: data.starts_after_purge,
     })
 }

@@ -71,7 +71,7 @@ pub(crate) struct FetchedData {
     pub(crate) was_compacted: bool,
     /// See [`super::ReadOutcome::has_older_segment`].
     pub(crate) has_older_segment: bool,
-    /// See [`super::ReadOutcome::placeholders`].
+    /// See [`super::ReadOutcome::lists_placeholders`].
     pub(crate) placeholders: Option<Vec<Offset>>,
     /// See [`super::ReadOutcome::starts_after_purge`].
     pub(crate) starts_after_purge: bool,

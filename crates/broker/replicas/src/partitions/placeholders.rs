@@ -6,12 +6,6 @@ use types::Offset;
 use super::{Completeness, CopyReason, FetchedData, PartitionState};
 
 impl PartitionState {
-    /// Returns the placeholders for a response to a follower.
-    pub(super) fn reported_placeholders(&self) -> Option<Vec<Offset>> {
-        let offsets = self.log.placeholders();
-        (self.log.config().compacted || !offsets.is_empty()).then(|| offsets.to_vec())
-    }
-
     /// Returns whether the old segments must be set aside before the fetched batches are appended,
     /// because those include a placeholder for their records. No later response would show that.
     pub(super) fn must_keep_lost_records(

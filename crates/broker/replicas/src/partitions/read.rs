@@ -88,9 +88,9 @@ pub struct ReadOutcome {
     pub starts_after_purge: bool,
     /// See [`partition_log::PartitionLog::has_older_segment`]. Only followers get this.
     pub has_older_segment: bool,
-    /// See [`partition_log::PartitionLog::placeholders`]. Only followers get this, and only if
-    /// the topic is compacted or the log has any.
-    pub placeholders: Option<Vec<Offset>>,
+    /// Whether the response must list [`partition_log::PartitionLog::placeholders`], even if there
+    /// are none. Only followers get this.
+    pub lists_placeholders: bool,
 }
 
 /// The part of a [`ReadOutcome`] that comes from the log.
@@ -259,7 +259,8 @@ impl PartitionState {
                 && !self.log.config().compacted,
             starts_after_purge: is_follower && self.log.starts_after_purge(),
             has_older_segment: is_follower && self.log.has_older_segment(),
-            placeholders: is_follower.then(|| self.reported_placeholders()).flatten(),
+            lists_placeholders: is_follower
+                && (self.log.config().compacted || !self.log.placeholders().is_empty()),
             ..self.build_outcome(read.records, None, read.aborted)
         })
     }
@@ -375,7 +376,7 @@ impl PartitionState {
             was_compacted: false,
             starts_after_purge: false,
             has_older_segment: false,
-            placeholders: None,
+            lists_placeholders: false,
         }
     }
 

@@ -7,9 +7,9 @@ use protocol::ErrorCode;
 use protocol::messages::fetch::{AbortedTransaction, EpochEndOffset, PartitionData};
 use replica_core::Isolation;
 use replicas::monitoring::counters::TopicCounters;
-use replicas::partitions::ReadOutcome;
+use replicas::partitions::{HostedPartition, ReadOutcome};
 use replicas::waiting::{SessionKey, SessionPartition};
-use types::{BrokerId, Offset};
+use types::{BrokerId, Offset, ProducerId};
 
 /// A partition's response data and the state needed to update its session.
 pub(super) struct PartitionRead {
@@ -72,6 +72,25 @@ impl PartitionRead {
         data.error_code != 0 || data.diverging_epoch.epoch >= 0 || data.preferred_read_replica >= 0
     }
 
+    /// Lists the log's placeholders for a follower, as aborted transactions without a producer.
+    /// Followers have no other use for that field, and a new one would enlarge every response in
+    /// memory.
+    pub(super) fn add_placeholders(&mut self, hosted: &HostedPartition) {
+        if let Some(listed) = &mut self.data.aborted_transactions {
+            let state = hosted.lock();
+            listed.extend(
+                state
+                    .log
+                    .placeholders()
+                    .iter()
+                    .map(|it| AbortedTransaction {
+                        producer_id: ProducerId::NONE.0,
+                        first_offset: it.0,
+                    }),
+            );
+        }
+    }
+
     pub(super) fn returns_records(&self) -> bool {
         self.data
             .records
@@ -101,9 +120,8 @@ impl PartitionRead {
             was_compacted: outcome.was_compacted,
             starts_after_purge: outcome.starts_after_purge,
             has_older_segment: outcome.has_older_segment,
-            placeholders: (outcome.placeholders).map(|all| all.iter().map(|it| it.0).collect()),
-            // Null unless the isolation level is `read_committed`.
-            aborted_transactions: None,
+            // Null unless the isolation level is `read_committed`, or it lists placeholders.
+            aborted_transactions: outcome.lists_placeholders.then(Vec::new),
             records: Some(outcome.records),
             ..PartitionData::default()
         };

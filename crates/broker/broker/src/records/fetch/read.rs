@@ -181,6 +181,9 @@ impl FetchHandler {
             };
         partition_read.data.lacks_records =
             request.reader.is_repair() && hosted.has_missing_records();
+        if fetch.replica.is_some() {
+            partition_read.add_placeholders(&hosted);
+        }
         self.record_replicated_bytes(&hosted, &partition_read, fetch, throttle, cx.now.instant);
         PartitionRead {
             counters,

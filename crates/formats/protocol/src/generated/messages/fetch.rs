@@ -569,9 +569,6 @@ pub mod response {
         pub has_older_segment: bool,
         /// `LacksRecords`, bool, versions 12+, tag 18523, ignorable.
         pub lacks_records: bool,
-        /// `Placeholders`, array of int64, versions 12+, nullable 12+, tag 18524, default null,
-        /// ignorable.
-        pub placeholders: Option<Vec<i64>>,
         /// `AbortedTransactions`, array of AbortedTransaction, versions 4+, nullable 4+, ignorable.
         pub aborted_transactions: Option<Vec<AbortedTransaction>>,
         /// `PreferredReadReplica`, int32, versions 11+, default -1.
@@ -596,7 +593,6 @@ pub mod response {
                 starts_after_purge: false,
                 has_older_segment: false,
                 lacks_records: false,
-                placeholders: None,
                 aborted_transactions: Some(Default::default()),
                 preferred_read_replica: -1,
                 records: None,
@@ -646,10 +642,6 @@ pub mod response {
                                 reader.bool("PartitionData.HasOlderSegment")?
                         }
                         18523 => value.lacks_records = reader.bool("PartitionData.LacksRecords")?,
-                        18524 => {
-                            value.placeholders =
-                                reader.nullable_values("PartitionData.Placeholders", true)?
-                        }
                         _ => tags.skip(reader)?,
                     }
                 }
@@ -727,15 +719,6 @@ pub mod response {
                 if self.lacks_records {
                     let start = writer.begin_tag(&count, 18523);
                     writer.bool(self.lacks_records);
-                    writer.end_tag(start);
-                }
-                if self.placeholders.is_some() {
-                    let start = writer.begin_tag(&count, 18524);
-                    writer.nullable_values(
-                        "PartitionData.Placeholders",
-                        true,
-                        self.placeholders.as_ref(),
-                    )?;
                     writer.end_tag(start);
                 }
             }
